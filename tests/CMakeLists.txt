@@ -8,9 +8,10 @@ add_test(NAME Style.ArchitectureTableIsTrue COMMAND Python3::Interpreter ${CMAKE
 add_test(NAME Style.GuideNamesTestsThatExist COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/guide_test.py ${CMAKE_SOURCE_DIR})
 add_test(NAME Style.DocumentationLinksResolve COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/links_test.py)
 add_test(NAME Style.PythonUsesTheTestKit COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/kit_test.py)
+add_test(NAME Style.NoCodeMatchesOwnWording COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/wording_test.py)
 add_test(NAME Style.CiSelectsSuites WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   COMMAND env PYTHONPATH=.ci ${Python3_EXECUTABLE} tests/unit/style/suites_test.py ${CMAKE_BINARY_DIR})
-set_tests_properties(Style.PythonUsesTheTestKit Style.CiSelectsSuites Style.DocumentationLinksResolve Style.HoldsForTheWholeTree Style.ArchitectureTableIsTrue Style.GuideNamesTestsThatExist PROPERTIES LABELS "style")
+set_tests_properties(Style.NoCodeMatchesOwnWording Style.PythonUsesTheTestKit Style.CiSelectsSuites Style.DocumentationLinksResolve Style.HoldsForTheWholeTree Style.ArchitectureTableIsTrue Style.GuideNamesTestsThatExist PROPERTIES LABELS "style")
 add_test(NAME Style.PureFoldersCallNothingElse
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/pure_symbols_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME Style.ConnectorsShareTheirRetryKeys

@@ -30,6 +30,7 @@ std::span<const ErrorInfo> outcome_codes() {
        "A column stores some values as the nearest one of its type. Those rows keep the source's value in _sluice_original_COLUMN."},
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
+      {"pipeline.dead_lettered", kInvalidInput, "Records were rejected and kept as dead letters. `sluice dlq list KEY` shows why."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},
       {"pipeline.change_not_transformed", kGiveUp,
        "A transform failed on a change event, so the copy of its table lacks that change. Fix the transform and take a snapshot of the "

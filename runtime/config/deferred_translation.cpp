@@ -35,6 +35,7 @@ std::expected<std::string, std::string> ReferenceReader::operator()(const std::s
   resolve_references(text, environment, findings, allowed);
   if (findings.empty()) return *text.get<std::string>();
   has_failed = true;
+  cause = findings.front().cause;
   return std::unexpected(findings.front().message);
 }
 
@@ -46,7 +47,7 @@ bool expand_deferred(Tree& connector, ReferenceReader& references, std::vector<F
   const Tree table = *connector.find(kDeferredTable);
   std::erase_if(*connector.get<Tree::Table>(), [](const TreeMember& member) { return member.key == kDeferredTable; });
   const auto reject = [&](std::string_view problem) {
-    findings.push_back(error_at(table.origin, fmt::format("`{}`: {}", kDeferredTable, problem)));
+    findings.emplace_back(error_at(table.origin, fmt::format("`{}`: {}", kDeferredTable, problem))).cause = references.cause;
     return false;
   };
   if (translate_deferred_table == nullptr) return reject(absent_module_error("this table", "connect").message());

@@ -21,6 +21,7 @@ struct ReferenceReader {
   const AllowList* allowed = nullptr;  // null for a connector file
   std::vector<std::string> files{};    // that it has read
   bool has_failed = false;
+  Finding::Cause cause = Finding::Cause::kOther;  // of the last failure
 
   std::expected<std::string, std::string> operator()(const std::string& reference);
 };

@@ -92,8 +92,11 @@ ConnectorSet load_connectors(const DaemonConfig& daemon, const Environment& envi
       out.connectors.push_back(*std::move(reading.config));
       out.job_records.merge(reading.job_records);
     } else {
-      out.rejected.push_back(
-          {.key = reading.key, .file = reading.file, .message = joined(of_severity(reading.findings, Severity::kError))});
+      const std::vector<Finding> errors = of_severity(reading.findings, Severity::kError);
+      out.rejected.push_back({.key = reading.key,
+                              .file = reading.file,
+                              .message = joined(errors),
+                              .first_error = errors.empty() ? "" : errors.front().message});
     }
   }
   std::ranges::sort(out.connectors, {}, &ConnectorConfig::key);

@@ -50,17 +50,21 @@ enum class Severity : std::uint8_t { kWarning, kError };
 
 // One thing to tell the operator. `message` says what is wrong and what to do; to_string puts the place before it.
 struct Finding {
+  enum class Cause : std::uint8_t { kOther, kDeniedReference, kUnreadableReference };
+
   Severity severity = Severity::kError;
   Origin origin;
   std::string message;
+  Cause cause = Cause::kOther;
 };
 [[nodiscard]] std::string to_string(const Finding& finding);  // "/etc/sluice/sluice.toml:12:5: error: unknown key …"
 
 // A connector definition that could not be used. The daemon runs the others and shows this one as `error`.
 struct RejectedConnector {
-  std::string key;      // the key if it could be read, else the file's stem
-  std::string file;     // absolute path; or "environment variable X" where no file is at fault
-  std::string message;  // every error of this definition, one a line, each with its place
+  std::string key;            // the key if it could be read, else the file's stem
+  std::string file;           // absolute path; or "environment variable X" where no file is at fault
+  std::string message;        // every error of this definition, one a line, each with its place
+  std::string first_error{};  // without its place; only load_connectors() sets it
 };
 
 // A file that remembers a job file. See jobs/history.hpp.

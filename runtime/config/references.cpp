@@ -95,8 +95,14 @@ class ReferenceText {
     return out.append(rest_);
   }
   [[nodiscard]] std::vector<std::string> take_inserted() { return std::move(inserted_); }
+  [[nodiscard]] Finding::Cause cause() const { return cause_; }
 
  private:
+  std::unexpected<std::string> refuse(Finding::Cause cause, std::string message) {
+    cause_ = cause;
+    return std::unexpected(std::move(message));
+  }
+
   // At "${": the value, or nothing if it only looks like a reference (a template of the plugin's own, such as ${topic}).
   std::expected<std::optional<std::string>, std::string> take_reference() {
     const std::size_t colon = rest_.find_first_of(":}$", 2);
@@ -126,11 +132,11 @@ class ReferenceText {
     if (allowed_ != nullptr) {
       const std::string_view target = scheme == "properties" ? name.substr(0, name.find(':')) : name;
       if (const Denial denial = (scheme == "env" ? check_variable : check_path)(*allowed_, std::string(target)))
-        return std::unexpected(fmt::format("`{}` cannot be used: {}", shown, *denial));
+        return refuse(Finding::Cause::kDeniedReference, fmt::format("`{}` cannot be used: {}", shown, *denial));
     }
     auto value = scheme == "env" ? referenced_variable(name, fallback, environment_)
                                  : (scheme == "file" ? referenced_file : referenced_property)(name);
-    if (!value) return std::unexpected(fmt::format("`{}` cannot be resolved: {}", shown, value.error()));
+    if (!value) return refuse(Finding::Cause::kUnreadableReference, fmt::format("`{}` cannot be resolved: {}", shown, value.error()));
     return *std::move(value);
   }
 
@@ -138,6 +144,7 @@ class ReferenceText {
   const Environment& environment_;
   const AllowList* allowed_;
   std::vector<std::string> inserted_;
+  Finding::Cause cause_ = Finding::Cause::kOther;
 };
 
 }  // namespace
@@ -156,7 +163,7 @@ void resolve_references(Tree& tree, const Environment& environment, std::vector<
     ReferenceText references(*text, environment, allowed);
     auto resolved = references.resolve();
     if (!resolved) {
-      findings.push_back(error_at(tree.origin, std::move(resolved).error()));
+      findings.emplace_back(error_at(tree.origin, std::move(resolved).error())).cause = references.cause();
     } else if (resolved->has_value()) {
       tree.value = **std::move(resolved);
       tree.is_external = true;

@@ -13,6 +13,7 @@
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/health/condition_store.hpp"
 #include "runtime/pipeline/health/secret_store.hpp"
+#include "runtime/pipeline/not_running.hpp"
 #include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/pipeline/transforms/transform_status.hpp"
@@ -157,7 +158,7 @@ bool Worker::restart_for_new_layout() {
 }
 
 void Worker::close_actions() {
-  actions_.close(Error(Errc::kBusy, fmt::format("{} is not running: it stopped before the action began", config().key)));
+  actions_.close(not_running(fmt::format("{} is not running: it stopped before the action began", config().key)));
 }
 
 // Under the lock, so that this thread never has the last reference: destruction is the worker's.

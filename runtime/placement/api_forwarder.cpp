@@ -11,6 +11,7 @@
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/metrics/exposition.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/not_running.hpp"
 #include "runtime/placement/connector_health.hpp"
 
 namespace sluice::placement {
@@ -224,7 +225,7 @@ Result<http::Response> ApiForwarder::act_on_connector(const std::string& route, 
     if (failed_with(response, pipeline::Errc::kConnectorNotFound)) continue;
     last = route.ends_with(http::kRunActionRoute) ? std::move(response) : complete_summary(std::move(response), shared_sinks_ ? "" : node);
     // Only an instance that has partitions can retry dead letters.
-    if (!failed_with(*last, pipeline::Errc::kBusy) || !last->body.contains("is not running")) break;
+    if (!failed_with(*last, pipeline::Errc::kBusy) || !pipeline::is_not_running(body_of(*last))) break;
   }
   return last;
 }

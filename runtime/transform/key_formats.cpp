@@ -1,31 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/transform/key_formats.hpp"
 
-#include <sluice/abi/record.h>
-
-#include <array>
 #include <utility>
+
+#include <fmt/format.h>
+#include <sluice/abi/record.h>
 
 namespace sluice::transform {
 namespace {
 
 // Codecs write their messages for payloads.
-Error worded_for_keys(const Error& error, std::string_view hint = {}) {
+Error worded_for_keys(const Error& error, std::string_view setting, std::string_view hint = {}) {
   if (!error.is(Errc::kDecode)) return error;
-  constexpr std::array<std::pair<std::string_view, std::string_view>, 2> kWords{
-      {{"the payload", "the key"}, {"put_format", "put_key_format"}}};
-  std::string message(error.message());
-  for (const auto& [payload_word, key_word] : kWords) {
-    if (const std::size_t at = message.find(payload_word); at != std::string::npos) message.replace(at, payload_word.size(), key_word);
-  }
-  return {Errc::kDecode, message.append(hint)};
+  return {Errc::kDecode, fmt::format("{} (for a key, the setting is {}){}", error.message(), setting, hint)};
 }
 
 Result<Value> decode_record_key(Codec& decoder, RecordView record, Arena& arena) {
   record.payload = record.key;
   record.format = SLUICE_FORMAT_RAW;
   const auto key = decoder.decode(record, arena);
-  if (!key) return fail(worded_for_keys(key.error()));
+  if (!key) return fail(worded_for_keys(key.error(), "input_key_format"));
   // A codec would filter out such a payload, but a record must not vanish because of its key.
   if (!*key) return fail(Errc::kDecode, "the key is empty, or is a CSV header");
   return **key;
@@ -61,7 +55,7 @@ Result<void> KeyFormats::encode(const Event& event, Output& output, Arena& arena
     std::string encoded;
     if (const auto written = encoder->encode_for({output.topic, record.headers}, key, encoded); !written) {
       const bool is_undecoded = !decoder && key.is(Kind::kString);
-      return fail(worded_for_keys(written.error(), is_undecoded ? "; without input_key_format, a key is text" : ""));
+      return fail(worded_for_keys(written.error(), "output_key_format", is_undecoded ? "; without input_key_format, a key is text" : ""));
     }
     record.key = as_bytes(arena.copy(encoded));
   }

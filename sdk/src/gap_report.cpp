@@ -41,7 +41,7 @@ void GapReport::restore(std::string_view line) {
   std::int64_t found_us = 0;
   std::string newest;
   if (!std::getline(in >> count >> found_us >> std::ws, newest) || found_us < 0 || found_us == INT64_MAX) {
-    throw FatalError("queue.state", "the stored state is corrupt", {.hint = "give the connector a new key"});
+    throw FatalError("queue.state", "the stored state is corrupt", {.hint = "give the connector a new `key`"});
   }
   const std::scoped_lock lock(mutex_);
   if (count > 0) raise(std::move(newest), count, std::max<std::int64_t>(found_us, 1));

@@ -15,7 +15,7 @@ constexpr std::string_view kQueueStarted = "queue started";
 void QueueSource::open(std::optional<std::string_view> state) {
   has_started_ = state && state->starts_with(kQueueStarted);
   if (state && !has_started_)
-    throw FatalError("queue.state", "the stored state belongs to another plugin", {.hint = "give the connector a new key"});
+    throw FatalError("queue.state", "the stored state belongs to another plugin", {.hint = "give the connector a new `key`"});
   if (state) restore(state->substr(kQueueStarted.size()));
   check_connectivity(context_, connect_policy_, [this] { connect(); });
   connected_ = true;

@@ -54,7 +54,8 @@ std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, 
     const std::string_view remedy = settings.is_debezium() ? "Raise `max_record_bytes`" : R"(Set `large_events = "split"`)";
     return Refusal{fmt::format("{} makes an event of {} bytes, above the limit of {}", row_name(event), overhead + payload.size(),
                                payload.size() > kSplitEventBytesMax ? kSplitEventBytesMax : limit),
-                   splittable ? fmt::format("{}, or exclude the large column.", remedy) : "Exclude the large column."};
+                   splittable ? fmt::format("{}, or add the large column to `exclude_columns`.", remedy)
+                              : "Add the large column to `exclude_columns`."};
   }
   const std::size_t size = std::min<std::size_t>(limit - overhead, kPartBytesMax);
   for (Part part{.count = static_cast<std::int64_t>((payload.size() + size - 1) / size)}; part.index < part.count; ++part.index) {

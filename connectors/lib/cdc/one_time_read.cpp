@@ -39,7 +39,7 @@ void OneTimeRead::open(std::optional<std::string_view> state) {
     std::optional<OneTimeState> stored = OneTimeState::decode(*state);
     if (!stored) {
       throw FatalError(database_.code_prefix + ".state", "`snapshot_only` would discard the stored position of a change capture",
-                       {.hint = "Remove `snapshot_only`, or give the connector a new key."});
+                       {.hint = "Remove `snapshot_only`, or give the connector a new `key`."});
     }
     restore(*std::move(stored));
   }

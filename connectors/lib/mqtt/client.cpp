@@ -186,8 +186,8 @@ void Client::on_connect(int reason, int flags, const mosquitto_property* propert
                               (reason < MQTT_RC_UNSPECIFIED ? mosquitto_connack_string(reason) : mosquitto_reason_string(reason));
   const bool denied = reason == CONNACK_REFUSED_BAD_USERNAME_PASSWORD || reason == CONNACK_REFUSED_NOT_AUTHORIZED ||
                       reason == MQTT_RC_BAD_USERNAME_OR_PASSWORD || reason == MQTT_RC_NOT_AUTHORIZED;
-  error_ = denied ? ConnectorError("mqtt.access_denied", message, {.hint = "check username and password"})
-                  : ConnectorError("mqtt.failed", message, {.hint = "check protocol and client_id"});
+  error_ = denied ? ConnectorError("mqtt.access_denied", message, {.hint = "check `username` and `password`"})
+                  : ConnectorError("mqtt.failed", message, {.hint = "check `protocol` and client_id"});
 }
 
 void Client::on_subscribe(int packet_id, int granted) {
@@ -316,7 +316,7 @@ void Client::check(int status) const {
 
 void Client::fail(const std::string& reason) const {
   throw ConnectorError("net.unavailable", "the connection to " + address_.to_string() + " failed: " + reason,
-                       {.hint = "check the broker, address and the tls settings, and that no other client uses the same client_id"});
+                       {.hint = "check the broker, `address` and the `tls` settings, and that no other client uses the same client_id"});
 }
 
 }  // namespace sluice::mqtt

@@ -228,7 +228,7 @@ class JsonDecoder final : public Decoder {
   void validate() {
     if (units_.encoding != "auto") value_ = decode_text(value_, units_.encoding);
     if (!is_utf8(value_)) {
-      stop(fmt::format("the value at byte {} is not valid UTF-8; set `encoding`, for example to \"windows-1252\"", value_start_));
+      throw JsonEncodingError(fmt::format("the value at byte {} is not valid UTF-8", value_start_));
     }
     try {
       (void)document_.parse(value_);

@@ -65,6 +65,17 @@ class ReadError : public std::runtime_error {
   Cause cause_;
 };
 
+// A JSON value is not UTF-8.
+class JsonEncodingError : public ReadError {
+ public:
+  explicit JsonEncodingError(const std::string& text)
+      : ReadError(Cause::kJson, text + "; set `encoding`, for example to \"windows-1252\""), problem_size_(text.size()) {}
+  [[nodiscard]] std::string problem() const { return {what(), problem_size_}; }
+
+ private:
+  std::size_t problem_size_;
+};
+
 // Tells which records of an input were consumed. Connectors store both numbers.
 struct Position {
   std::uint64_t offset = 0;

@@ -19,7 +19,7 @@ const char* hint_for(std::string_view code, int status) {
   if (code == "NoSuchBucket") return "create the bucket, or correct the bucket setting";
   if (code == "RequestTimeTooSkewed") return "synchronise this machine's clock";
   if (code == "ExpiredToken") return "renew the temporary credentials";
-  if (code == "AuthorizationHeaderMalformed" || status / 100 == 3) return "set aws.region to the bucket's region, and check url";
+  if (code == "AuthorizationHeaderMalformed" || status / 100 == 3) return "set aws.region to the bucket's region, and check `url`";
   if (code.starts_with("KMS.")) return "check the KMS key and the permissions kms:GenerateDataKey and kms:Decrypt";
   if (status == 403) return "check the credentials and their permissions on the bucket";
   if (code.empty() && status < 500) return "check the scheme and port of url: it must be the S3 API, not a web console";

@@ -55,11 +55,9 @@ void truncate_existing(const LoadTarget& target, const std::vector<LoadTarget::N
   for (const std::string& table : tables) target.query("TRUNCATE TABLE " + target.own_rows(table));
 }
 
-// The keys of two copies into one table differ only in their last word.
-void supersede_other_copies(const LoadTarget& target) {
+void supersede_other_copies(const LoadTarget& target, const std::string& prefix) {
   const std::string table = quote(target.offsets_table, target.name_quote);
-  const std::string prefix = target.connector.substr(0, target.connector.rfind('_') + 1);
-  if (!prefix.starts_with("copy_") || !target.exists(table)) return;
+  if (prefix.empty() || !target.connector.starts_with(prefix) || !target.exists(table)) return;
   target.query(fmt::format("DELETE FROM {} WHERE left(connector, {}) = {} AND connector <> {}", table, prefix.size(),
                            target.literal(prefix), target.literal(target.connector)));
 }
@@ -90,7 +88,7 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
   if (step == "restore" || step == "validate") return problems_response(step == "restore" ? target.restore : target.validate);
   if (step == "offset") return fmt::format(R"({{"offset":{}}})", stored_offset_sum(target));
   if (step == "supersede") {
-    supersede_other_copies(target);
+    supersede_other_copies(target, std::string(request["prefix"].text()));
     return "{}";
   }
   if (step != "inspect" && step != "count" && step != "truncate")

@@ -81,7 +81,7 @@ void validate_connect_import(ConnectImport& job, const config::DaemonConfig& dae
   job.masked_toml = definitions::to_toml(definitions::mask_secrets(job.document, schemas));
   config::ConnectorReading reading = config::read_connector_text(job.file, job.toml, daemon, schemas);
   if (reading.config) std::ranges::move(check_connector(*reading.config, *plugins), std::back_inserter(reading.findings));
-  const auto is_unresolved = [](const config::Finding& finding) { return finding.message.contains("` cannot be resolved: "); };
+  const auto is_unresolved = [](const config::Finding& finding) { return finding.cause == config::Finding::Cause::kUnreadableReference; };
   for (const config::Finding& finding : reading.findings) {
     const auto explains = [&](const config::Finding& other) { return is_unresolved(other) && other.origin == finding.origin; };
     if (is_unresolved(finding)) {

@@ -6,6 +6,7 @@
 
 #include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/not_running.hpp"
 #include "runtime/pipeline/sink/position_validator.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -301,7 +302,7 @@ std::future<Result<std::uint64_t>> SinkWorker::redrive(std::optional<Offset> onl
 
 Result<std::uint64_t> SinkWorker::begin_redrive(std::optional<Offset> only) {
   if (partitions_.empty() || stopping() || session_.ending() || paused())
-    return fail(Errc::kBusy, fmt::format("{} is not running", config().key));
+    return fail(not_running(fmt::format("{} is not running", config().key)));
   if (partitions_.back()->reader.is_redrive()) return fail(Errc::kBusy, fmt::format("{} is already retrying dead letters", config().key));
   SLUICE_TRY(RedriveClaim letters, claim_dead_letters(session_, only));
   PartitionClaim& claim = letters.claim;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "runtime/base/crash_handler.hpp"
+#include "runtime/pipeline/not_running.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 
@@ -206,7 +207,7 @@ ActionResult Runner::act(const plugin::ActionCall& call, const ActionWait& wait)
   const ConnectorStatus status = snapshot();
   const std::string state =
       status.state == State::kRunning ? "it has no partitions" : fmt::format("its state is {}", to_string(status.state));
-  return fail(Errc::kBusy, fmt::format("{} is not running, so it cannot run action '{}': {}", config().key, call.name, state));
+  return fail(not_running(fmt::format("{} is not running, so it cannot run action '{}': {}", config().key, call.name, state)));
 }
 
 Result<std::uint64_t> Runner::redrive(std::optional<Offset> only) {
@@ -215,7 +216,7 @@ Result<std::uint64_t> Runner::redrive(std::optional<Offset> only) {
     const std::lock_guard lock(mutex_);
     sink = sink_;
   }
-  if (!sink) return fail(Errc::kBusy, fmt::format("{} is not running", config().key));
+  if (!sink) return fail(not_running(fmt::format("{} is not running", config().key)));
   auto answer = sink->redrive(only);
   sink.reset();
   if (answer.wait_for(kRedriveAnswerMax) != std::future_status::ready) {

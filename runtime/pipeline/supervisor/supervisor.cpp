@@ -20,6 +20,7 @@
 #include "runtime/pipeline/dead_letters/source_retry.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/health/condition_store.hpp"
+#include "runtime/pipeline/not_running.hpp"
 #include "runtime/pipeline/sink/sink_lag.hpp"
 #include "runtime/pipeline/supervisor/audit.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
@@ -254,8 +255,8 @@ Result<Crew> Supervisor::Impl::find(const std::string& key) const {
   const auto resting = idle.find(key);
   if (resting == idle.end()) return fail(Errc::kConnectorNotFound, fmt::format("no connector has the key \"{}\"", key));
   if (!resting->second.status.enabled) return fail(Errc::kDisabled, fmt::format("{} is disabled", key));
-  return fail(Errc::kBusy, fmt::format("{} is not running: {}", key,
-                                       resting->second.status.last_error ? resting->second.status.last_error->text : "it was rejected"));
+  return fail(not_running(fmt::format("{} is not running: {}", key,
+                                      resting->second.status.last_error ? resting->second.status.last_error->text : "it was rejected")));
 }
 
 Result<config::ConnectorConfig> Supervisor::Impl::config_of(const std::string& key) const {

@@ -21,7 +21,7 @@ _HINTS = {
     403: "check the credentials and their permissions",
     404: "check the path of the URL",
     405: "check the method and the path of the URL",
-    407: "check the user name and password in the proxy setting",
+    407: "check the user name and password in the `proxy` setting",
     410: "the endpoint was removed: configure its new URL",
     413: "the request exceeds the server's size limit: lower the batch size",
     415: "check that the server accepts the Content-Type and the compression",

@@ -255,7 +255,7 @@ void HttpTransfer::finish_without_response(CURLcode code, bool sent_whole) {
   if (certificate_rejected) {
     result_.hint = "the server requires a client certificate that it trusts: check cert_file and key_file";
   } else if (!options_.proxy.empty() && sends_ == 0 && tunnel_status / 100 != 2) {
-    result_.hint = "check the host, port and credentials in the proxy setting, and that the proxy allows and can reach the server";
+    result_.hint = "check the host, port and credentials in the `proxy` setting, and that the proxy allows and can reach the server";
   }
 }
 

@@ -23,7 +23,7 @@ class Hints(unittest.TestCase):
 
         why = wait_for(lambda: "longer than" in (text := daemon.run("why", "in")[1]) and text, "the hint", interval=0.1)
         self.assertIn("No Connect key sets `plugin_config.long_line`: run `sluice connector show in > in.toml`", why)
-        self.assertNotIn("max_line_bytes", why)
+        self.assertIn("In Connect, `max_line_bytes` is at its maximum.", why)
 
         daemon.write("in.toml", daemon.command("connector", "show", "in").replace('long_line = "stop"', 'long_line = "skip"'))
         daemon.command("connector", "apply", daemon.root / "in.toml")

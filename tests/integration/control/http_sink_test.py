@@ -168,7 +168,7 @@ class HttpSinkTest(HttpConnectorTest):
             error = self.error(f"{key}_denied")
             self.assertEqual(error["scope"], "connector", error)
             self.assertIn("407", error["text"])
-            self.assertIn("proxy setting", error["hint"])
+            self.assertIn("`proxy` setting", error["hint"])
             self.assertEqual(server.bodies, [b"hello"])
 
 

@@ -254,7 +254,7 @@ class SluiceAlone(unittest.TestCase):
         self.start(config_of(database))
         database.sql("DELETE FROM items; TRUNCATE parts; CREATE TABLE IF NOT EXISTS later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
         self.assertEqual([event_of(record)["op"] for record in self.sluice.records(f"shop.{database.name}.later", 1)], ["c"])
-        wait_for(lambda: "`skipped.operations=none`" in str(self.sluice.status("job")["conditions"]), "the note")
+        wait_for(lambda: "is `skipped.operations`" in str(self.sluice.status("job")["conditions"]), "the note")
         self.assertEqual(warnings_of(self.sluice, "job"), {})
 
     def test_a_signal_takes_effect_once_and_a_filtered_one_is_reported(self):

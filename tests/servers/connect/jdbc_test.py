@@ -75,7 +75,7 @@ class Cases:
         self.write((None, struct([ID], {"id": 5})))
         self.sluice.produce(self.name, [(None, struct([ID, field("extra", "string")], {"id": 6}))])
         self.expect_problem("has no column")
-        self.expect_problem("set `auto.evolve=true`")
+        self.expect_problem("`auto.evolve=true`")
         self.assertEqual(self.rows(f"SELECT * FROM {self.name}"), [f"{self.name}|0|0|5"])
 
     def test_old_rows_get_the_defaults_of_added_columns(self):
@@ -210,7 +210,7 @@ class Cases:
         self.start(SOURCE, mode="incrementing", incrementing_column_name="missing", table_whitelist="t", topic_prefix=self.name)
         trace = wait_for(lambda: self.sluice.call("GET", f"/connectors/{self.name}/status")["connector"].get("trace"), "the failure")
         self.assertIn("`incrementing.column.name`", trace)
-        self.assertNotIn("cursor_columns", trace + self.sluice.daemon.run("why", self.name)[1])
+        self.assertIn("`incrementing.column.name`", self.sluice.daemon.run("why", self.name)[1])
 
     def test_updates_by_a_plain_key(self):
         self.db.sql("CREATE TABLE t (code varchar(9) PRIMARY KEY, id int); INSERT INTO t VALUES ('a', 0), ('b', 0)")

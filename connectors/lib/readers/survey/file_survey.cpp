@@ -183,10 +183,9 @@ class FilePass final : private Consumer {
         if (reader.drain(*this) != Step::kMore) return;
       }
       (void)reader.flush({.end = true, .groups = true}, *this);
-    } catch (const ReadError& error) {
-      const std::string_view text = error.what();
-      if (const std::size_t advice = text.find("; set `encoding`"); advice != std::string_view::npos)
-        throw Problem(0, std::string(text.substr(0, advice)), encoding_choices());
+    } catch (const JsonEncodingError& error) {
+      throw Problem(0, error.problem(), encoding_choices());
+    } catch (const ReadError&) {
       if (extension_ != ".log") throw;
       file_.is_tabular = false;
     }

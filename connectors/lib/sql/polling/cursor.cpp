@@ -30,7 +30,7 @@ Cursors::Cursors(const PollingSettings& settings, std::optional<std::string_view
     : settings_(&settings), trims_padding_(settings.trim_padding) {
   const auto unusable = [&](const char* reason) {
     return FatalError(std::string(error_code), reason,
-                      {.hint = "Restore the old settings, or give the connector a new key to read all rows again."});
+                      {.hint = "Restore the old settings, or give the connector a new `key` to read all rows again."});
   };
   const std::vector<std::string> names = settings.relations();
   std::vector<CursorValues> all(names.size());

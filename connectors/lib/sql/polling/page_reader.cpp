@@ -57,7 +57,7 @@ void PageReader::report_future_values(bool in_stored_cursor, bool in_rows) const
   if (in_stored_cursor) {
     return report(
         "future_cursor", fmt::format("the stored value of cursor column {} is in the future, so new rows are skipped", column),
-        "Check `cursor_time_zone`. Otherwise correct the row with that value, and give the connector a new key to read all rows again.");
+        "Check `cursor_time_zone`. Otherwise correct the row with that value, and give the connector a new `key` to read all rows again.");
   }
   report("future_cursor",
          in_rows ? fmt::format("cursor column {} has values in the future; those rows are not read until their time", column) : "",

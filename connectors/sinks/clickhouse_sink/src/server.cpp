@@ -195,7 +195,7 @@ std::string Server::qualify(std::string_view table) const {
 }
 
 void Server::throw_error(const HttpResult& response) const {
-  const std::string hint = response.status == 404 ? "check url, database and table" : "";
+  const std::string hint = response.status == 404 ? "check `url`, `database` and `table`" : "";
   if (!has_several_tables_ || std::ranges::count(kTableErrors, exception_code(response)) == 0) throw_http_error(response, hint);
   throw TransientError(
       "clickhouse.table", response.body.substr(0, 800),

@@ -83,7 +83,7 @@ JsonValue BulkApi::parse(const HttpResult& response) {
   try {
     return response_.parse(response.body);
   } catch (const RecordError&) {
-    throw_http_error(response, "check that url is the REST endpoint of Elasticsearch or OpenSearch");
+    throw_http_error(response, "check that `url` is the REST endpoint of Elasticsearch or OpenSearch");
   }
 }
 
@@ -136,7 +136,7 @@ void BulkApi::send_rows(BulkBody& body, std::uint32_t first, std::uint32_t end) 
   std::int64_t unanswered = 0;
   for (std::uint32_t row = first; row < end; ++row) unanswered += body.bytes(row, row + 1).empty() ? 0 : 1;
   for (auto item = items.begin(); item != items.end(); ++item) --unanswered;
-  if (unanswered != 0) throw_http_error(response, "the response lacks a result per document: check url and any proxy");
+  if (unanswered != 0) throw_http_error(response, "the response lacks a result per document: check `url` and any proxy");
   // Items after a retried one are sent again even if they succeeded, so that the last write to an ID wins.
   auto item = items.begin();
   for (std::uint32_t row = first; row < end; body.settle_until(++row)) {

@@ -31,7 +31,7 @@ JsonValue parse_response(const HttpResult& response, JsonDocument& document) {
   try {
     return document.parse(response.body);
   } catch (const RecordError&) {
-    throw_http_error(response, "check that url is the REST endpoint of Elasticsearch or OpenSearch");
+    throw_http_error(response, "check that `url` is the REST endpoint of Elasticsearch or OpenSearch");
   }
 }
 

@@ -198,8 +198,7 @@ bool ElasticsearchSink::select_id(const Batch& batch, const Record& record) {
 
 void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& record, std::string& out) {
   if (settings_.on_tombstone == OnTombstone::kFail) {
-    throw RecordError("record.invalid_payload", "the record's value is null",
-                      {.hint = "set on_tombstone (behavior.on.null.values in Kafka Connect) to ignore or delete"});
+    throw RecordError("record.invalid_payload", "the record's value is null", {.hint = "set on_tombstone to ignore or delete"});
   }
   const bool has_key = record.has_key() && (settings_.key_format == KeyFormat::kText || record.key() != "null");
   if (settings_.on_tombstone == OnTombstone::kIgnore || !has_key) return;

@@ -131,7 +131,7 @@ void SchemaMappings::ensure(const std::string& index, JsonValue schema) {
   if (!has_mapping(index)) {
     if (schema["type"].text() != "struct" && schema["type"].text() != "map") {
       throw RecordError("record.invalid_payload", fmt::format("the index {} has no mapping, and the record has no struct schema", index),
-                        {.hint = R"(create the mapping, or set mapping = "dynamic" (schema.ignore = true in Kafka Connect))"});
+                        {.hint = R"(create the mapping, or set mapping = "dynamic")"});
     }
     std::string mapping;
     append_schema_mapping(schema, mapping);

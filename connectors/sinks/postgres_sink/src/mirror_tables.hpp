@@ -74,7 +74,7 @@ class MirrorTables final : public sql::MirrorTarget {
   const Context& context_;
   ChangeWriter& writer_;
   DeferredKeys keys_{sql_, context_};
-  Suspender suspender_{sql_, context_};
+  Suspender suspender_{sql_, context_, config_.check_foreign_keys};
   bool is_replica_ = false;  // triggers and foreign keys are off
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it

@@ -25,9 +25,7 @@ void PostgresSink::close() {
   sql.set_up(Workload::kAction);
   SuspendedObjects objects(sql, host_);
   SuspendedObjects::Problems problems = objects.restore();
-  // `sluice copy` validates through the action, which has no deadline.
-  if (problems.empty() && !host_.connector_key().starts_with("copy_"))
-    problems = objects.validate(deadline_after(host_, kClosingValidationTime));
+  if (problems.empty() && config_.check_foreign_keys) problems = objects.validate(deadline_after(host_, kClosingValidationTime));
   for (const auto& [text, hint] : problems) host_.log(LogLevel::kWarn, fmt::format("{}. {}", text, hint));
 }
 

@@ -31,6 +31,9 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
              "In a mirror, give a new column the source's collation, and install its type's extension if PostgreSQL trusts it.");
   b.optional("replace_nul", &SinkConfig::replace_nul, false, "Store U+2400 for each NUL character in text and jsonb values.");
   b.optional("fire_triggers", &SinkConfig::fire_triggers, false, "In `cdc` mode, let the target's triggers and foreign keys act.");
+  b.optional(
+      "check_foreign_keys", &SinkConfig::check_foreign_keys, true,
+      "In `cdc` mode, warn about a foreign key that the sink cannot suspend, and validate the restored ones when a one-off job ends.");
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
                    "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");

@@ -13,6 +13,7 @@ using sql::Mode;
 struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   std::string schema;
   bool fire_triggers = false;
+  bool check_foreign_keys = true;
   bool replace_nul = false;
   bool keep_types = false;
 

@@ -67,7 +67,8 @@ constexpr const char* kSuspensionPlan = R"(
           has_table_privilege(to_regclass('{suspended}'), 'INSERT'), has_schema_privilege(current_schema(), 'CREATE')) THEN
         concat('ALTER TABLE ' || CASE WHEN kind = 'foreign key' THEN '' ELSE 'ONLY ' END || relation::regclass || ' ' || off || ';') END,
       format('%s %I', kind, name),
-      format('(%L, %L, %L, %L, %L, %L, %L, %L, %L)', $4::text, relation, kind, name, action, comment, validates, parent, parts)
+      format('(%L, %L, %L, %L, %L, %L, %L, %L, %L)', $4::text, relation, kind, name, action, comment, validates, parent, parts),
+      kind = 'foreign key'
     FROM objects JOIN pg_class c ON c.oid = relation ORDER BY kind DESC, relation, name)";
 
 // A key that was restored but not yet validated is still to be validated.
@@ -112,7 +113,7 @@ void Suspender::examine(const sql::TargetName& target, const std::string& table,
   std::string_view remaining;
   for (int i = 0; i < objects.size(); ++i) {
     if (!objects.is_null(i, 0)) due_.insert(target);
-    if (objects.is_null(i, 0) && remaining.empty()) remaining = objects.view(i, 1);
+    if (objects.is_null(i, 0) && remaining.empty() && (warns_of_keys_ || !objects.flag(i, 3))) remaining = objects.view(i, 1);
   }
   warn(target, remaining);
 }

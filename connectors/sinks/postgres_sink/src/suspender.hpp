@@ -20,7 +20,7 @@ class Suspender {
   // An expression on the pg_class row `c`. Its text changes with the objects that act on the session's writes to that table.
   [[nodiscard]] static std::string fingerprint_sql();
 
-  Suspender(Connection& sql, const Context& context) : sql_(sql), context_(context) {}
+  Suspender(Connection& sql, const Context& context, bool warns_of_keys) : sql_(sql), context_(context), warns_of_keys_(warns_of_keys) {}
 
   // Warns about the objects that the user may not suspend, and notes whether there are others.
   void examine(const sql::TargetName& target, const std::string& table, std::string_view fingerprint);
@@ -42,6 +42,7 @@ class Suspender {
 
   Connection& sql_;
   const Context& context_;
+  bool warns_of_keys_;
   std::map<sql::TargetName, std::string> fingerprints_;  // as last examined
   std::set<sql::TargetName> due_;
   bool has_suspended_ = false;

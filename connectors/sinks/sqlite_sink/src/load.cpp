@@ -288,11 +288,8 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
     return fmt::format(R"({{"offset":{}}})", has_state ? select_integer(target, query, {connector + ":offset:"}) : 0);
   }
   if (step != "supersede") compare::reject_request("there is no step " + step);
-  // The keys of two copies into one table differ only in their last word.
-  if (has_state && connector.starts_with("copy_t")) {
-    target.run("DELETE FROM sluice_state WHERE instr(key, ?) = 1 AND instr(key, ?) <> 1",
-               {connector.substr(0, connector.rfind('_') + 1), connector + ':'});
-  }
+  if (const std::string prefix(request["prefix"].text()); has_state && !prefix.empty() && connector.starts_with(prefix))
+    target.run("DELETE FROM sluice_state WHERE instr(key, ?) = 1 AND instr(key, ?) <> 1", {prefix, connector + ':'});
   return "{}";
 }
 

@@ -118,12 +118,11 @@ void MongodbSource::read_copy() {
   copy_.reset();
   if (const Collection& collection = position_.copies.front().collection; !server_->exists(position_.copies.front())) {
     const std::string name = collection.schema + '.' + collection.name;
-    context_.raise_condition(
-        {.code = "mongodb.copy_incomplete",
-         .subject = name,
-         .text = fmt::format("the collection {} was dropped or renamed before its copy ended", name),
-         .hint =
-             "If you need a renamed collection's documents, give the connector a new key. Otherwise run `sluice connector acknowledge`."});
+    context_.raise_condition({.code = "mongodb.copy_incomplete",
+                              .subject = name,
+                              .text = fmt::format("the collection {} was dropped or renamed before its copy ended", name),
+                              .hint = "If you need a renamed collection's documents, give the connector a new `key`. Otherwise run `sluice "
+                                      "connector acknowledge`."});
   }
   queue([](Position& position) {
     position.copies.pop_front();

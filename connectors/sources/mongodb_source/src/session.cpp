@@ -77,12 +77,12 @@ void Session::throw_error() const {
                            {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});
     case kChangeStreamHistoryLost:
       throw FatalError("mongodb.position_lost", "the oplog no longer has the changes after the stored position: " + text,
-                       {.hint = "Enlarge the oplog. To start over without those changes, give the connector a new key."});
+                       {.hint = "Enlarge the oplog. To start over without those changes, give the connector a new `key`."});
     case kInvalidResumeToken:
     case kChangeStreamFatalError:
       throw FatalError("mongodb.position_lost", "the change stream cannot continue from the stored position: " + text,
                        {.hint = "A pipeline must keep each event's _id. If you changed the server or the filters, change them back, or "
-                                "give the connector a new key."});
+                                "give the connector a new `key`."});
     case kObjectTooLarge:
       throw FatalError(
           "mongodb.event_too_large", "a change event exceeds MongoDB's limit of 16 MiB: " + text,

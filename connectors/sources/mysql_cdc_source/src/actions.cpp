@@ -9,6 +9,7 @@
 #include "catalog_check.hpp"
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/cdc/sample_rows.hpp"
+#include "connectors/lib/cdc/snapshot_reason.hpp"
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "snapshot/table_query.hpp"
@@ -50,7 +51,7 @@ std::string request_snapshot(const cdc::SnapshotRequest& request, Session& sessi
   for (const std::size_t i : request.select(captured)) {
     const TableName name{captured[i].container, captured[i].name};
     if (session.tracker().captures(name) && !queue_keys(parts, name, request)) {
-      session.tracker().reread(name, "it was requested", TableTracker::Cause::kRequest);
+      session.tracker().reread(name, cdc::kRequestedReason, TableTracker::Cause::kRequest);
       parts.definitions.invalidate(name);
     }
     labels.push_back(captured[i].label);

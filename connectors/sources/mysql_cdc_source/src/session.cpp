@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/snapshot_reason.hpp"
 #include "connectors/lib/net/waiting.hpp"
 #include "status.hpp"
 
@@ -131,7 +132,7 @@ void Session::start() {
   if (std::exchange(progress_.reads_again, false)) {
     const auto capture = state_.capture;
     for (const auto& [name, table] : capture->tables) {
-      if (table->step == Step::kStreaming) tracker_.reread(name, "it was requested", TableTracker::Cause::kRequest);
+      if (table->step == Step::kStreaming) tracker_.reread(name, cdc::kRequestedReason, TableTracker::Cause::kRequest);
     }
   }
   const Position& position = *state_.position;

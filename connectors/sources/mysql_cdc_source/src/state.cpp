@@ -37,7 +37,7 @@ constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool Tabl
                                                                                              {"vacated", &TableState::vacated}});
 
 [[noreturn]] void throw_foreign_state() {
-  throw FatalError("mysql.state", "the stored state was not written by mysql_cdc_source", {.hint = "Give the connector a new key."});
+  throw FatalError("mysql.state", "the stored state was not written by mysql_cdc_source", {.hint = "Give the connector a new `key`."});
 }
 
 std::int64_t number_of(JsonValue value) {

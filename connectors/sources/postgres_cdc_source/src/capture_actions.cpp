@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/actions.hpp"
+#include "connectors/lib/cdc/snapshot_reason.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -40,7 +41,7 @@ std::string request_snapshot(const cdc::SnapshotRequest& request, const ActionSu
     if (request.has_keys() && table.shape.basis == state.table(oid)->shape->basis) {
       tracker.reread_rows(oid, requested_keys(table, request), /*requested=*/true);
     } else {
-      tracker.reread(oid, "it was requested", /*requested=*/true);
+      tracker.reread(oid, cdc::kRequestedReason, /*requested=*/true);
     }
     capture.progress.latest.requests[oid] = state.capture->revision;
     labels.push_back(captured[i].label);

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/snapshot_reason.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -87,7 +89,7 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
     const auto request = progress.latest.requests.find(oid);
     if ((request != progress.latest.requests.end() && request->second == UINT64_MAX) ||
         (progress.reads_again && table->step == TableState::Step::kStreaming))
-      tracker_.reread(oid, "it was requested", /*requested=*/true);
+      tracker_.reread(oid, cdc::kRequestedReason, /*requested=*/true);
   }
   progress.latest.requests.clear();
   progress.reads_again = false;

@@ -16,7 +16,8 @@ namespace sluice::postgres {
 namespace {
 
 [[noreturn]] void throw_corrupt_state() {
-  throw FatalError("postgres.state", "the stored state was not written by postgres_cdc_source", {.hint = "Give the connector a new key."});
+  throw FatalError("postgres.state", "the stored state was not written by postgres_cdc_source",
+                   {.hint = "Give the connector a new `key`."});
 }
 
 std::uint64_t state_number(JsonValue value) {

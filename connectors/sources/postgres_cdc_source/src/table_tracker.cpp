@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/snapshot_reason.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -551,7 +553,7 @@ void TableTracker::follow(const debezium::Signal& signal) {
     oids.push_back(oid);
     names.push_back({table->name.schema, table->name.name});
   }
-  for (const std::size_t i : signal.select(names, context_)) reread(oids[i], "it was requested", /*requested=*/true);
+  for (const std::size_t i : signal.select(names, context_)) reread(oids[i], cdc::kRequestedReason, /*requested=*/true);
 }
 
 // The changes that were held back during the read are gone, so later ones would not find their rows. With whole transactions the stream

@@ -167,6 +167,8 @@ class CopyRun {
                                     ? ""
                                     : " If you have deleted any of its files, run it with --fresh instead."));
     }
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): the daemon has not started
+    setenv("SLUICE_KEEP_EXISTING_ROWS", job_.lacks_keep_rows_setting() && !attempt_.replaces ? "1" : "0", /*replace=*/1);
     CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
     move_.accompany(watch);

@@ -277,9 +277,8 @@ bool CopyJob::can_keep_rows() const {
 }
 
 std::string CopyJob::run_prefix() const {
-  // The SDK's mirror engine treats this prefix as `keep_existing_rows`, which a user's sink may lack.
-  const bool has_engine = destination.is_declared() || destination.kind == AddressKind::kSqlite;
-  if (source.is_database() && has_engine && !options.replace) return "copy_keep_rows_";
+  // A sink that was built with the SDK of release 0.4 reads this prefix instead of SLUICE_KEEP_EXISTING_ROWS.
+  if (lacks_keep_rows_setting() && !options.replace) return "copy_keep_rows_";
   const std::string name = fmt::format("{}.{}", schema.empty() ? "public" : schema, table);
   return source.is_database() ? "copy_" : fmt::format("copy_t{:016x}_", xxh3_64(as_bytes(name)));
 }
@@ -306,6 +305,9 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   }
   // The source can gain a table after the command has checked the destination.
   if (can_keep_rows()) out.sink.plugin_config["keep_existing_rows"] = !attempt.replaces;
+  // A foreign key fails the copy by itself if it rejects a row. The command validates the restored keys, and has no deadline for that.
+  if (source.is_database() && destination.kind == AddressKind::kPostgres && !options.follow)
+    out.sink.plugin_config["check_foreign_keys"] = false;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   if (value_field(attempt.move, "with_schema") == true) out.source.plugin_config["full_schema"] = true;

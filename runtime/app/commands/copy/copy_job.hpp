@@ -40,6 +40,7 @@ struct CopyJob {
   }
   // Whether the sink is a mirror with the setting `keep_existing_rows`.
   [[nodiscard]] bool can_keep_rows() const;
+  [[nodiscard]] bool lacks_keep_rows_setting() const { return source.is_database() && destination.is_declared() && !can_keep_rows(); }
   // Whether the destination stores a row twice if a resumed copy sends it again.
   [[nodiscard]] bool repeats_rows() const;
   // `copy_dir` is where it places the plugins that it loads.

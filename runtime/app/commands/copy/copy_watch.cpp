@@ -13,6 +13,7 @@
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/daemon/daemon.hpp"
+#include "runtime/base/advice.hpp"
 #include "runtime/base/log_access.hpp"
 #include "runtime/base/printable.hpp"
 
@@ -39,12 +40,23 @@ bool is_misfit_condition(const plugin::Condition& condition) {
   return condition.code == "value.rounded" || condition.code == "value.replaced";
 }
 
+// Drops each sentence that advises managing a connector, because a copy's connectors end with it.
+std::string without_daemon_advice(std::string_view hint) {
+  std::string kept;
+  while (!hint.empty()) {
+    const std::string_view sentence = hint.substr(0, std::min(hint.find(". "), hint.size()) + 1);
+    hint.remove_prefix(std::min(sentence.size() + 1, hint.size()));
+    if (!advises_command(sentence, "sluice connector") && std::ranges::count(advised_names(sentence), "failure.record") == 0)
+      add_advice(kept, sentence);
+  }
+  return kept;
+}
+
 // A resumed copy has the conditions of its earlier runs, which its log lacks.
 void add_misfit_warnings(const ConnectorStatus& status, std::vector<std::string>& warnings) {
   for (const plugin::Condition& condition : status.conditions | std::views::filter(is_misfit_condition)) {
     std::erase_if(warnings, [&](const std::string& logged) { return logged.contains(condition.text); });
-    // The daemon's advice names a connector that ends with the copy.
-    warnings.push_back(fmt::format("{}. {}", condition.text, condition.hint.substr(0, condition.hint.rfind(" To clear this condition"))));
+    warnings.push_back(fmt::format("{}. {}", condition.text, without_daemon_advice(condition.hint)));
   }
 }
 
@@ -67,8 +79,6 @@ bool fails_copy(const plugin::Condition& condition, bool follows) {
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
   if (follows || is_misfit_condition(condition)) return false;
-  // A foreign key fails the copy by itself if it rejects a row. The sink names a trigger first.
-  if (condition.code == "postgres.triggers" && condition.text.contains(" has foreign key ")) return false;
   if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
@@ -84,7 +94,7 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 }
 
 // Replaces advice about a daemon's settings and commands with this command's.
-std::string copy_hint(const CopyProblem& problem, const CopyJob& job) {
+std::string copy_hint(const CopyProblem& problem, const CopyJob& job, const CopyEndpoints& endpoints) {
   // If the destination is not a database, --format describes the output.
   const bool takes_format = job.destination.is_database();
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
@@ -98,8 +108,7 @@ std::string copy_hint(const CopyProblem& problem, const CopyJob& job) {
   if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
   if (problem.code == "record.invalid_json")
     return fmt::format("If the file is a table, pass {}.", takes_format ? "--format csv" : "--source-option format=csv");
-  if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
-  return problem.hint;
+  return endpoints.with_options(problem.side == "source" ? endpoints.source() : endpoints.sink(), without_daemon_advice(problem.hint));
 }
 
 void add_copy_problems(const ConnectorStatus& status, const CopyJob& job, bool has_timed_out, std::vector<CopyProblem>& problems) {
@@ -139,6 +148,7 @@ void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare
 }
 
 void CopyWatch::run(const CopyEndpoints& endpoints, bool shows_log) {
+  endpoints_ = &endpoints;
   logging::divert([this, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
     if (shows_log) fmt::print(stderr, "{:<5} [{}] {}\n", logging::to_string(level), connector, message);
     on_log(level, connector, message);
@@ -189,7 +199,7 @@ void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
     const std::lock_guard lock(mutex_);
     line_.clear();
     console_.warn(fmt::format("error: {}: {}", problem.side, problem.text));
-    if (const std::string hint = copy_hint(problem, job_); !hint.empty()) console_.warn("  " + hint);
+    if (const std::string hint = copy_hint(problem, job_, *endpoints_); !hint.empty()) console_.warn("  " + hint);
   }
   if (shown_problems_.empty() && !shown.empty()) {
     const std::lock_guard lock(mutex_);
@@ -311,7 +321,7 @@ std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> st
   // A source that fails before its first row creates no topic.
   if (problems.size() > 1 && problems.front().code == "pipeline.no_matching_topic") problems.erase(problems.begin());
   const CopyProblem& first = problems.front();
-  Error error = copy_failure(first.side, first.code, first.text, copy_hint(first, job_));
+  Error error = copy_failure(first.side, first.code, first.text, copy_hint(first, job_, *endpoints_));
   for (std::size_t i = 1; i < std::min(problems.size(), kCopyMessagesMax); ++i)
     error.with(fmt::format("error {} of {}", i + 1, problems.size()), fmt::format("{}: {}", problems[i].side, problems[i].text));
   return error;
@@ -367,10 +377,11 @@ void CopyWatch::on_log(logging::Level level, std::string_view connector, std::st
   // The daemon's own warnings concern its API and its recovery after a kill.
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
   const auto has_code = [&](std::string_view code) { return message.contains(fmt::format(" [{}]", code)); };
-  if (!job_.options.bad_rows.empty() && message.contains(" dead letter")) return;
+  if (!job_.options.bad_rows.empty() && has_code("pipeline.dead_lettered")) return;
   if (has_code(pipeline::kSinkBehindCode) && !job_.options.follow) return;
   const std::string text =
-      connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);
+      connector.empty() ? std::string(message)
+                        : fmt::format("{}: {}", connector.substr(0, connector.find('/')) == "source" ? "source" : "destination", message);
   const std::lock_guard lock(mutex_);
   if (has_code("csv.guessed_header") && !job_.options.follow) {
     guessed_header_ = message;

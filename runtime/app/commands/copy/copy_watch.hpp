@@ -85,6 +85,7 @@ class CopyWatch final : public JobObserver {
   const Console& console_;
   const CopyJob& job_;
   const config::ConnectorConfig& sink_;
+  const CopyEndpoints* endpoints_ = nullptr;
   Finish finish_;
   Complete complete_;
   ProgressLine line_;

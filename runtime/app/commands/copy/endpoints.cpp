@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/endpoints.hpp"
 
+#include <array>
 #include <chrono>
 #include <system_error>
 #include <utility>
@@ -14,6 +15,8 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/advice.hpp"
+#include "runtime/config/json_schema.hpp"
 #include "runtime/config/tree_json.hpp"
 #include "runtime/pipeline/supervisor/connector_plugin.hpp"
 #include "runtime/pipeline/supervisor/detached_action.hpp"
@@ -34,13 +37,10 @@ data_dir = "data"
 tcp = false
 )";
 
-// The file is internal, so its position would not help.
-std::string without_file_position(const std::string& message) {
-  constexpr std::string_view kMark = ": error: ";
-  const std::string first = message.substr(0, message.find('\n'));
-  const std::size_t mark = first.find(kMark);
-  return mark == std::string::npos ? first : first.substr(mark + kMark.size());
-}
+// The command's addresses and its own options set these.
+constexpr auto kCopyArgumentSettings =
+    std::to_array<std::string_view>({"connection", "url", "host", "port", "database", "username", "password", "path", "paths", "schema",
+                                     "table", "tables", "query", "format", "tls", "keep_existing_rows"});
 
 CopiedTable described_copy_table(const std::string& source, const json::value& description) {
   CopiedTable table{.source = source, .name = text_field(description, "name"), .exists = true, .rows = 1};
@@ -94,7 +94,9 @@ Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
   config::ConnectorSet loaded = config::load_connectors(daemon, environment, schemas_of(plugins_));
   if (!loaded.rejected.empty()) {
     const config::RejectedConnector& rejected = loaded.rejected.front();
-    return fail(copy_failure(rejected.key == attempt.run ? "destination" : "source", "", without_file_position(rejected.message), ""));
+    // The file is internal, so its position would not help.
+    const std::string& text = rejected.first_error.empty() ? rejected.message : rejected.first_error;
+    return fail(copy_failure(rejected.key == attempt.run ? "destination" : "source", "", text, ""));
   }
   for (config::ConnectorConfig& connector : loaded.connectors) {
     const bool is_sink = connector.type == config::ConnectorType::kSink;
@@ -105,12 +107,30 @@ Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
   return {};
 }
 
+std::string CopyEndpoints::with_options(const config::ConnectorConfig& connector, const std::string& hint) const {
+  std::vector<std::string_view> names = advised_names(hint);
+  std::erase_if(names, [](std::string_view name) { return std::ranges::count(kCopyArgumentSettings, name) > 0; });
+  if (names.empty()) return hint;
+  const auto offered = schemas_of(plugins_)(connector.plugin, "");
+  if (!offered || offered->empty()) return hint;
+  const config::Schema settings = config::schema_from_json(offered->front().config_schema_json).value_or(config::Schema());
+  const char* const side = connector.type == config::ConnectorType::kSink ? "destination" : "source";
+  std::string advice = hint;
+  for (const std::string_view name : names) {
+    const std::string path = advised_setting(settings, name);
+    const std::string option = fmt::format("--{}-option {}=", side, path);
+    if (!path.empty() && !hint.contains(option)) add_advice(advice, fmt::format("`{}` is {}VALUE.", name, option));
+  }
+  return advice;
+}
+
 Result<void> CopyEndpoints::try_to_open(const config::ConnectorConfig& connector, std::string_view side) {
   plugin::TrialRequest request = trial_request(connector);
   request.deadline = kCopyOpenDeadline;
   request.key = connector.key;
   SLUICE_TRY(const plugin::TrialReport report, plugins_->trial(request));
-  if (const auto& failure = report.failure) return fail(copy_failure(side, failure->code, failure->text, failure->hint));
+  if (const auto& failure = report.failure)
+    return fail(copy_failure(side, failure->code, failure->text, with_options(connector, failure->hint)));
   return {};
 }
 
@@ -211,7 +231,7 @@ Result<std::uint64_t> CopyEndpoints::committed_records() {
 }
 
 Result<void> CopyEndpoints::supersede_other_attempts() {
-  SLUICE_CHECK(act_on_destination("supersede"));
+  SLUICE_CHECK(act(sink_, "destination", "load_target", {{"step", "supersede"}, {"prefix", job_.run_prefix()}}));
   return {};
 }
 
@@ -266,7 +286,7 @@ Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector,
   SLUICE_TRY(const auto plugin, pipeline::ConnectorPlugin(*plugins_, isolated).load());
   SLUICE_TRY(const auto result, pipeline::run_detached(plugin, connector, {action, json::serialize(arguments)},
                                                        {.timeout = kCopyActionTimeout, .stop = stop}));
-  if (!result) return fail(copy_failure(side, result.error().code, result.error().text, result.error().hint));
+  if (!result) return fail(copy_failure(side, result.error().code, result.error().text, with_options(connector, result.error().hint)));
   return json::parse(*result);
 }
 

@@ -42,6 +42,8 @@ class CopyEndpoints {
   [[nodiscard]] const std::shared_ptr<plugin::PluginCatalog>& plugins() const { return plugins_; }
   [[nodiscard]] const config::ConnectorConfig& sink() const { return sink_; }
   [[nodiscard]] const config::ConnectorConfig& source() const { return source_; }
+  // Adds to a connector's hint the option that changes each setting that it names.
+  [[nodiscard]] std::string with_options(const config::ConnectorConfig& connector, const std::string& hint) const;
   // Runs a detached action.
   [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
                                                const boost::json::object& arguments, const std::stop_token& stop = {});

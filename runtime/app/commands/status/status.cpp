@@ -7,6 +7,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/waiting_dead_letters.hpp"
 #include "runtime/app/commands/status/status_report.hpp"
+#include "runtime/base/advice.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
@@ -51,7 +52,7 @@ Result<ExitCode> show_status(const Console& console, const ServerOptions& server
   const boost::json::value report = status_report(responses);
   std::string text = status_text(report);
   // Without the option, a suggested command would reach the daemon of sluice.toml.
-  if (server.config.filename() != "sluice.toml" && server.config != config::default_config_file() && text.contains("`sluice "))
+  if (server.config.filename() != "sluice.toml" && server.config != config::default_config_file() && advises_command(text, "sluice"))
     text += "\nRun these commands with --config " + printable(server.config.string()) + "\n";
   console.print_result(report, text);
   return value_field(report, "ok") == true ? ExitCode::kOk : ExitCode::kFailure;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "runtime/api/http/errc.hpp"
+#include "runtime/base/advice.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/reading.hpp"
@@ -15,6 +16,7 @@
 #include "runtime/definitions/errc.hpp"
 #include "runtime/modules/connect/rest/messages.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
+#include "runtime/pipeline/not_running.hpp"
 
 namespace sluice::connect {
 namespace {
@@ -49,7 +51,7 @@ bool is_unplaced(const ControlReply& reply) {
 }
 
 bool names_allow_list(std::string_view problem) {
-  return problem.contains("definitions.allow");
+  return std::ranges::any_of(advised_names(problem), [](std::string_view name) { return name.starts_with("definitions.allow"); });
 }
 
 // An allowed reference need not be readable here, because its value may exist only on the worker.
@@ -58,7 +60,7 @@ Result<void> check_references_allowed(const Properties& values, const Properties
   config::ReferenceReader references{environment, &allowed};
   const auto check = [&](const std::string& reference) -> std::expected<std::string, std::string> {
     auto value = references(reference);
-    if (!value && value.error().contains("` cannot be used: ")) return value;
+    if (!value && references.cause == config::Finding::Cause::kDeniedReference) return value;
     return "";
   };
   Providers providers(worker);
@@ -267,7 +269,7 @@ Result<void> Connectors::restart(const StoredConnector& connector, const std::st
   if (reply.ok()) return {};
   if (!reply.is("pipeline.busy")) return reply.failure();
   // The connector is restarting already, or its definition was rejected. Storing it again makes every node load it again.
-  return text_at(reply.body, "/detail").contains("is not running") ? save(connector) : Result<void>();
+  return pipeline::is_not_running(reply.body) ? save(connector) : Result<void>();
 }
 
 Result<void> Connectors::remove(const StoredConnector& connector) {

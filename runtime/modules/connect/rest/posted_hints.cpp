@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/connect/rest/posted_hints.hpp"
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -19,16 +18,19 @@ namespace sluice::connect {
 namespace json = boost::json;
 namespace {
 
-void translate_status_messages(json::value& status, const Properties& config, const DefinitionSchema& settings) {
+void translate_status_messages(json::value& status, const Properties& config, const AdvisedSchemas& settings) {
   if (json::array* const items = status.if_array()) {
     for (json::value& item : *items) translate_status_messages(item, config, settings);
   }
   if (!status.is_object()) return;
+  const std::string text = text_at(status, "/text");
+  const std::string hint = text_at(status, "/hint");
   for (json::key_value_pair& member : status.get_object()) {
     if (member.key() == "record") continue;  // a dead letter's data
     json::value& value = member.value();
-    if (value.is_string() && (member.key() == "hint" || member.key() == "text" || member.key() == "config_rejected"))
-      value = in_connect_terms(std::string(value.get_string()), config, settings);
+    if (value.is_string() && member.key() == (hint.empty() ? "text" : "hint")) value = with_connect_keys(text, hint, config, settings);
+    if (value.is_string() && member.key() == "config_rejected")
+      value = with_connect_keys(std::string(value.get_string()), "", config, settings);
     translate_status_messages(value, config, settings);
   }
 }
@@ -66,16 +68,12 @@ void translate_posted_status(json::value& status, const definitions::Entry& entr
   const auto submitted = decode_submitted(entry.note);
   if (!submitted) return;
   std::optional<config::Schema> schema;
-  translate_status_messages(status, submitted->config, [&]() -> const config::Schema& {
-    if (schema) return *schema;
-    schema = config::connector_schema();
+  const auto plugin = [&]() -> const config::Schema& {
     // The plugin of a rejected definition may hang when it is inspected.
-    if (!entry.rejected.empty()) return *schema;
-    const auto table = std::ranges::find(schema->members, std::string("plugin_config"), &config::Schema::name);
-    table->kind = config::Kind::kTable;
-    table->members = posted_plugin_schema(status, submitted->config, schemas).members;
+    if (!schema) schema = entry.rejected.empty() ? posted_plugin_schema(status, submitted->config, schemas) : config::Schema();
     return *schema;
-  });
+  };
+  translate_status_messages(status, submitted->config, {config::connector_schema(), plugin});
 }
 
 // `key` is empty for the list of connectors.

@@ -9,11 +9,14 @@
 
 namespace sluice::connect {
 
-// Returns the schema of a connector's definition, with its plugin's settings under `plugin_config`.
-using DefinitionSchema = std::function<const config::Schema&()>;
+struct AdvisedSchemas {
+  const config::Schema& definition;
+  std::function<const config::Schema&()> plugin;  // can be slow
+};
 
-// Replaces the settings that a connector's message names with the keys of the class in `config`. If the message still advises a setting,
-// appends how to change that. A second call changes nothing, so a node may translate another node's response.
-[[nodiscard]] std::string in_connect_terms(std::string message, const Properties& config, const DefinitionSchema& schema);
+// Returns a problem's hint, or its text if it has none, followed by the key of the class in `config` for each setting that it names.
+// For a setting without a key, it says how to edit the definition. A node may pass another node's result through it again.
+[[nodiscard]] std::string with_connect_keys(const std::string& text, const std::string& hint, const Properties& config,
+                                            const AdvisedSchemas& schemas);
 
 }  // namespace sluice::connect

@@ -61,8 +61,7 @@ class DumpedSchema final : public SchemaCarrier {
     SLUICE_CHECK(for_each_page(arguments, [&](const json::value& page) {
       for (const json::value& note : array_field(page, "database_notes")) {
         const std::string object = raw_field(note, "object");
-        if (!report.explains(object) && !report.explains(object.substr(0, object.find(": the "))))
-          report.add_note(raw_field(note, "reason"), object);
+        if (!report.explains(object)) report.add_note(raw_field(note, "reason"), object);
       }
       std::set<std::string> unmatched;
       for (const json::value& key : array_field(page, "unmatched")) {

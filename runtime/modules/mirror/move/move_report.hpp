@@ -27,7 +27,11 @@ class MoveReport {
   [[nodiscard]] bool has_violations() const { return !violations_.empty(); }
   [[nodiscard]] std::size_t count_statements(std::string_view result) const;
   // Whether a note, or a statement that has not been run with success, concerns the object.
-  [[nodiscard]] bool explains(const std::string& object) const { return explained_.contains(object); }
+  // `object` is KEY or "KEY: DETAIL", and both parts can contain a colon.
+  [[nodiscard]] bool explains(const std::string& object) const {
+    const std::size_t colon = object.rfind(": ");
+    return explained_.contains(object) || (colon != std::string::npos && explains(object.substr(0, colon)));
+  }
 
   // These are safe for a terminal.
   [[nodiscard]] std::string statements_text(std::size_t first) const;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <mutex>
 
@@ -16,8 +17,11 @@
 namespace sluice::mirror {
 namespace {
 
-// `sluice copy` starts its sink's key with this, unless it may replace existing rows. A user's sink may lack a setting for that.
-constexpr std::string_view kRowKeepingKeyPrefix = "copy_keep_rows_";
+// `sluice copy` sets this variable for a sink that has no setting `keep_existing_rows`.
+bool host_keeps_existing_rows() {
+  const char* const value = std::getenv("SLUICE_KEEP_EXISTING_ROWS");  // NOLINT(concurrency-mt-unsafe): set before the daemon starts
+  return value != nullptr && std::string_view(value) == "1";
+}
 
 // The workers of one connector, which share its stored state.
 struct Workers {
@@ -56,7 +60,7 @@ class Mirror::Impl {
                  .frees_dropped_targets = true,
                  .whole_transactions = work_.atomicity == Atomicity::kTransaction,
                  .own_condition = [this](const TrackedTable& table) { return work_.marks.find_incomplete(copy_of(table)); },
-                 .keep_existing_rows = work_.options.keep_existing_rows || context.connector_key().starts_with(kRowKeepingKeyPrefix)},
+                 .keep_existing_rows = work_.options.keep_existing_rows || host_keeps_existing_rows()},
                 context) {}
   ~Impl() {
     thread_ = {};

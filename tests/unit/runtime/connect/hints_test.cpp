@@ -8,17 +8,15 @@
 namespace sluice::connect {
 namespace {
 
-std::string posted_hint(const std::string& type, const std::string& message) {
+std::string posted_hint(const std::string& type, const std::string& message, const std::string& text = "") {
   config::Schema plugin{.name = "plugin_config", .kind = config::Kind::kTable};
   for (const char* name : {"timeout", "host", "query", "table", "replace_nul", "cursor_time_zone"})
     plugin.members.push_back({.name = name});
   plugin.members.push_back({.name = "tls", .kind = config::Kind::kTable, .members = {{.name = "ca_file"}, {.name = "verify_hostname"}}});
-  config::Schema definition = config::connector_schema();
-  definition.members.insert(definition.members.begin(), plugin);
   const Properties posted{{"name", "job"}, {"connector.class", type}};
-  const DefinitionSchema settings = [&]() -> const config::Schema& { return definition; };
-  std::string once = in_connect_terms(message, posted, settings);
-  EXPECT_EQ(in_connect_terms(once, posted, settings), once);
+  const AdvisedSchemas settings{config::connector_schema(), [&]() -> const config::Schema& { return plugin; }};
+  std::string once = with_connect_keys(text, message, posted, settings);
+  EXPECT_EQ(with_connect_keys(message.empty() ? once : text, message.empty() ? "" : once, posted, settings), once);
   return once;
 }
 
@@ -31,11 +29,16 @@ std::string settings_without_key(const std::string& type, const std::string& mes
 }
 
 TEST(PostedHints, NameTheKeyOfTheClass) {
-  EXPECT_EQ(posted_hint("PostgresConnector", "Raise `max_record_bytes`, or exclude the large column."),
-            "Exclude the large column with `column.exclude.list` or `column.include.list`.");
-  EXPECT_EQ(posted_hint("S3Sink", "set parquet.skip_tombstones = true"), "set `behavior.on.null.values=ignore`");
-  EXPECT_EQ(posted_hint("JdbcSource", "Check `table` or `query`."), "Check `table.whitelist` or `query`.");
-  EXPECT_EQ(posted_hint("MySqlConnector", "Check `host`."), "Check `database.hostname`.");
+  EXPECT_EQ(posted_hint("S3Sink", "set aws.region"), "set aws.region. In Connect, `aws.region` is `s3.region`.");
+  EXPECT_EQ(posted_hint("JdbcSource", "Check `table` or `query`."), "Check `table` or `query`. In Connect, `table` is `table.whitelist`.");
+  EXPECT_EQ(posted_hint("FileStreamSink", "", "`plugin_config.path` is empty"),
+            "`plugin_config.path` is empty. In Connect, `path` is `file`.");
+}
+
+TEST(PostedHints, DoNotDependOnTheWording) {
+  for (const std::string hint :
+       {"Check `host`.", "`host` may be wrong.", R"(Try `host = "db"`.)", "Run DROP USER `slot`. Then see `host`."})
+    EXPECT_EQ(posted_hint("MySqlConnector", hint), hint + " In Connect, `host` is `database.hostname`.");
 }
 
 TEST(PostedHints, AssumeTheDefaultsOfTheSchema) {
@@ -58,8 +61,9 @@ TEST(PostedHints, SayHowToChangeASettingWithoutAKey) {
 }
 
 TEST(PostedHints, KeepNamesThatResembleSettings) {
-  for (const char* message : {"the column `host` of table `slot`.`tables` is missing", "Run GRANT SELECT (`id`, `host`) ON `a`.`b` TO c.",
-                              "the column replace_nul is not in `timeout`.`orders`", "check host and port in the URL"})
+  EXPECT_EQ(posted_hint("MySqlConnector", "", "the column `host` is missing"), "the column `host` is missing");
+  for (const char* message : {"Create `slot`.`tables`.", "Run GRANT SELECT (`key`, `host`) ON `a`.`b` TO c.",
+                              "check host and port in the URL", "`", "...", "`.`", ""})
     EXPECT_EQ(posted_hint("MySqlConnector", message), message);
 }
 

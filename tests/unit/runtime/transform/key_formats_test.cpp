@@ -79,8 +79,9 @@ TEST(KeyFormat, ABlankPayloadDoesNotHideABadKey) {
 
 TEST(KeyFormat, AFailureNamesTheKeyAndItsSetting) {
   using ::testing::StartsWith;
-  EXPECT_EQ(run_keyed("`input_key_format`:`text`", {"\xFF", "x"}),
-            "FAILED input_key_format: the key is not UTF-8 text; set input_key_format = `raw`");
+  EXPECT_EQ(
+      run_keyed("`input_key_format`:`text`", {"\xFF", "x"}),
+      "FAILED input_key_format: the payload is not UTF-8 text; set input_format = `raw` (for a key, the setting is input_key_format)");
   EXPECT_THAT(run_keyed(kCsvKeyIn, {"", "x"}), StartsWith("FAILED input_key_format: the key is empty"));
   EXPECT_THAT(run_keyed(kCsvKeyOut, {"{`id`:7}", "x"}),
               ::testing::AllOf(StartsWith("FAILED output_key_format: "), ::testing::EndsWith("without input_key_format, a key is text")));

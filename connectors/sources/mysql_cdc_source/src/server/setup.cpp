@@ -23,7 +23,8 @@ bool is_amazon_rds(const Server& server) {
   return server.variable("basedir").starts_with("/rdsdbbin/");
 }
 
-std::string cure_of(const Server& server, const Assignments& settings) {
+// `if_live` follows a cure that needs no restart.
+std::string cure_of(const Server& server, const Assignments& settings, const char* if_live = "") {
   std::string lines;
   bool needs_restart = false;
   for (const auto& [name, value] : settings) {
@@ -34,7 +35,7 @@ std::string cure_of(const Server& server, const Assignments& settings) {
   if (is_amazon_rds(server)) {
     std::string cure = lacks_log ? "Turn on automated backups, or for Aurora set binlog_format = ROW for the cluster, and reboot." : "";
     if (!lines.empty()) sql::append_item(cure, fmt::format("Set {} in the parameter group.", lines), " ");
-    return cure;
+    return cure + if_live;
   }
   if (needs_restart) {
     if (lacks_log) lines = lines.empty() ? "log_bin" : "log_bin, " + lines;
@@ -43,7 +44,8 @@ std::string cure_of(const Server& server, const Assignments& settings) {
   std::string statement;
   for (const auto& [name, value] : settings)
     sql::append_item(statement, fmt::format("{} {} = {}", server.is_mariadb() ? "GLOBAL" : "PERSIST", name, value.empty() ? "''" : value));
-  return fmt::format("Run SET {}{}.", statement, server.is_mariadb() ? ", and put the same under [mysqld] for the next restart" : "");
+  return fmt::format("Run SET {}{}.", statement, server.is_mariadb() ? ", and put the same under [mysqld] for the next restart" : "") +
+         if_live;
 }
 
 // RDS deletes a log within minutes by default, whatever the server's variable says.
@@ -96,8 +98,7 @@ void throw_obstacles(Server& server, const Obstacles& obstacles) {
   if (!obstacles.settings.empty()) {
     std::string wrong;
     for (const auto& [name, value] : obstacles.settings) sql::append_item(wrong, fmt::format("{} is {}", name, server.variable(name)));
-    std::string cure = cure_of(server, obstacles.settings);
-    if (cure.find("[mysqld] in") == std::string::npos) cure += " Then reconnect the applications, whose sessions keep the old values.";
+    const std::string cure = cure_of(server, obstacles.settings, " Then reconnect the applications, whose sessions keep the old values.");
     add("the server's settings do not allow change data capture: " + wrong, cure);
   }
   if (obstacles.lacks_replication) {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <mysqld_error.h>
 
+#include "connectors/lib/cdc/snapshot_reason.hpp"
 #include "connectors/lib/net/waiting.hpp"
 #include "snapshot/table_query.hpp"
 
@@ -277,7 +278,7 @@ void Snapshots::begin(Read& read) {
   parts_.context.log(LogLevel::kInfo, "reading the snapshot of " + read.table->name.sql());
   history_[read.table->name].began_at_ns = parts_.context.monotonic_ns();
   state_.update(read.table->name, [&](TableState& t) {
-    const bool is_exact = !read.layout.key.empty() && !t.trouble && t.reason == "it was requested";
+    const bool is_exact = !read.layout.key.empty() && !t.trouble && t.reason == cdc::kRequestedReason;
     t.losses.begin_snapshot(parts_.settings, t.reload ? !is_exact : read.layout.key.empty() && t.version != 0);
     t.step = Step::kReading;
     t.version = stamp.commit;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include "connectors/lib/cdc/snapshot_reason.hpp"
 #include "debezium_format.hpp"
 
 namespace sluice::mysql_cdc {
@@ -229,7 +230,7 @@ void TableTracker::follow(const debezium::Signal& signal) {
   for (const TableName& name : tables_in()) names.push_back({name.database, name.table});
   for (const std::size_t i : signal.select(names, parts_.context)) {
     const TableName name{names[i].schema, names[i].name};
-    reread(name, "it was requested", Cause::kRequest);
+    reread(name, cdc::kRequestedReason, Cause::kRequest);
     parts_.definitions.invalidate(name);
   }
 }

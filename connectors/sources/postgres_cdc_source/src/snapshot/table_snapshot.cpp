@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cdc/snapshot_reason.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -79,7 +81,7 @@ void TableSnapshot::begin() {
   // Consumers forget the changes so far, so the chunks must see them all.
   if (!key_.empty()) start_over_from_cursor();
   parts_.state.update(oid_, [&](TableState& t) {
-    const bool is_exact = !key_.empty() && !t.trouble && t.reason == "it was requested";
+    const bool is_exact = !key_.empty() && !t.trouble && t.reason == cdc::kRequestedReason;
     t.losses.begin_snapshot(parts_.config, t.reload ? !is_exact || t.drops : t.version != 0);
     t.step = SnapshotStep::kReading;
     t.marks_end = parts_.config.marks_ends();

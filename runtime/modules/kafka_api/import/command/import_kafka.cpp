@@ -128,11 +128,12 @@ class KafkaImport {
     has_problems_ = !lines.empty();
     const std::string error = outcome ? first_error() : outcome.error().message();
     if (error.empty() || std::exchange(reviewed_copies_, state_.copied_records) != state_.copied_records) healthy_at_ = ImportClock::now();
-    if (ImportClock::now() - healthy_at_ >= kImportQuietRetries) lines.insert(error + "; retrying");
+    const std::string retrying = error + "; retrying";
+    if (ImportClock::now() - healthy_at_ >= kImportQuietRetries) lines.insert(retrying);
     for (const std::string& line : lines) {
       // The numbers in a line can change with every round.
       const bool is_new = std::ranges::none_of(warned_, [&](const std::string& other) { return subject_of(other) == subject_of(line); });
-      if (is_new && (state_.options.follow || line.ends_with("; retrying"))) console_.warn("warning: " + printable(line));
+      if (is_new && (state_.options.follow || line == retrying)) console_.warn("warning: " + printable(line));
     }
     warned_ = std::move(lines);
     return error.empty();
