@@ -59,6 +59,8 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
   std::vector<FoundFile> rotations = search_rotations();
   admit_all(rotations, Accept::kAny);
   admit_all(matches, Accept::kAny);
+  if (scan_.old_files > 0)
+    context_.log(LogLevel::kInfo, fmt::format("`ignore_older` skips the present content of {} file(s)", scan_.old_files));
 
   order_generations();
   collect_conditions();
@@ -376,8 +378,22 @@ bool FileSet::admit(FoundFile& file, Accept accept, std::uint64_t new_serial) {
     scan_.result.must_save = scan_.result.must_save || position.has_value();
   }
   if (!position && accept != Accept::kAny) return false;
+  if (!position && !options_.start_at_end) skip_old_content(file, fresh);
   track(file, position.value_or(fresh));
   return true;
+}
+
+// The file is tracked from its end, so that appended lines are read.
+void FileSet::skip_old_content(FoundFile& file, FilePosition& position) {
+  if (options_.ignore_older_ns == 0 || file.status.modified_ns > scan_.now.wall_ns - options_.ignore_older_ns) return;
+  // A log that is already followed loses no generation, however long the connector was stopped.
+  if (watermarks_.times().contains(position.family)) return;
+  const Point end =
+      file.content.is_compressed() ? file.compressed_end : last_record_end(file.content, options_.tail.scan, /*is_finished=*/true);
+  if (end.offset == 0 || file.content.status() != file.status) return;
+  position.point = end;
+  scan_.result.must_save = true;
+  ++scan_.old_files;
 }
 
 void FileSet::skip(const FoundFile& file, std::optional<Condition> condition) {

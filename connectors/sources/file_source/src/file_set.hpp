@@ -27,7 +27,8 @@ struct FileSetOptions {
   TailOptions tail = {};
   std::size_t max_open_files = 1;
   readers::Compression compression = readers::Compression::kNone;
-  bool start_at_end = false;  // applies to the files of the first scan
+  bool start_at_end = false;         // applies to the files of the first scan
+  std::int64_t ignore_older_ns = 0;  // 0 = no limit
   bool include_metadata = true;
   bool include_timestamp = false;
   AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
@@ -73,6 +74,7 @@ class FileSet {
     std::vector<TrackedFilePtr> added = {};
     std::map<std::string, TrackedFilePtr> vacated_paths = {};
     std::vector<TrackedFilePtr> vanished = {};  // removed with unread bytes
+    std::size_t old_files = 0;
     bool all_seen = true;
     Rescan result = {};
   };
@@ -100,6 +102,7 @@ class FileSet {
   void skip(const FoundFile& file, std::optional<Condition> condition);
   [[nodiscard]] bool open_as_text(FoundFile& file);
   [[nodiscard]] bool copies_tracked_file(FoundFile& file, const Point& end);
+  void skip_old_content(FoundFile& file, FilePosition& position);
   void track(FoundFile& file, FilePosition position);
   void order_generations();
   void collect_conditions();

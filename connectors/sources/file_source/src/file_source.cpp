@@ -78,6 +78,7 @@ FileSetOptions file_set_options(const FileSourceConfig& config, const Context& c
   FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .compression = config.compression};
   options.include_metadata = config.include_metadata;
   options.include_timestamp = config.include_timestamp;
+  options.ignore_older_ns = static_cast<std::int64_t>(time_after_ns(0, config.ignore_older));
   options.tail.is_one_off = context.is_one_off();
   if (config.exclude == default_exclusions()) {
     std::erase_if(options.exclude,
@@ -95,10 +96,12 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("exclude", &FileSourceConfig::exclude, default_exclusions(), {.min = 0, .max = 256},
              "Glob patterns of files to skip. A pattern with a slash matches the path; others match the file name.");
   b.optional("start_from", &FileSourceConfig::start_from, StartFrom::kEarliest,
-             "Where to start in the files that exist when the connector first runs. Later files are always read in full.");
+             "Where to start in the files that exist when the connector first runs. Later files are read in full.");
   b.value_alias("start_from", "beginning", "earliest");
   b.value_alias("start_from", "end", "latest");
   b.alias("start_at", "start_from", {{"beginning", "earliest"}, {"end", "latest"}});
+  b.optional("ignore_older", &FileSourceConfig::ignore_older, Duration(0), {Duration(0), std::chrono::days(3650)},
+             "Start at the end of a newly found file that has been unmodified for this long. 0 reads files of any age.");
   b.optional("encoding", &FileSourceConfig::encoding, "auto", {.min = 1, .max = 64},
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
   b.optional("compression", &FileSourceConfig::compression, readers::Compression::kNone,

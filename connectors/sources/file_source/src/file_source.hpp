@@ -34,6 +34,7 @@ struct FileSourceConfig {
   std::vector<std::string> paths;
   std::vector<std::string> exclude;
   StartFrom start_from = StartFrom::kEarliest;
+  Duration ignore_older{0};
   std::string encoding;
   readers::Compression compression = readers::Compression::kNone;
   std::string partial_line_wait;

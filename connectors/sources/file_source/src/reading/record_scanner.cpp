@@ -189,7 +189,7 @@ void RecordScanner::update_points() {
   if (const std::uint64_t offset = reader_.held().group_end; offset > 0) group_end_ = point_at(offset);
 }
 
-Point last_record_end(FileContent& content, const readers::Options& options) {
+Point last_record_end(FileContent& content, const readers::Options& options, bool is_finished) {
   Point point;
   Discard discard;
   try {
@@ -203,7 +203,7 @@ Point last_record_end(FileContent& content, const readers::Options& options) {
     // The file is reported when it is read from this point.
     if (error.cause() != readers::ReadError::Cause::kCsv) return point;
   }
-  return last_line_end(content, options.lines);
+  return is_finished ? content.end_point() : last_line_end(content, options.lines);
 }
 
 }  // namespace sluice::file_source

@@ -82,7 +82,7 @@ class RecordScanner {
   bool awaits_successor_ = false;
 };
 
-// The point after the last complete record, for start_from = "latest".
-[[nodiscard]] Point last_record_end(FileContent& content, const readers::Options& options);
+// The point after the last complete record, for start_from = "latest". `is_finished` also counts a last line without a newline.
+[[nodiscard]] Point last_record_end(FileContent& content, const readers::Options& options, bool is_finished = false);
 
 }  // namespace sluice::file_source
