@@ -20,10 +20,12 @@ enum class ConnectorType : std::uint8_t { kSource, kSink };
 
 // Where a value came from, for messages: "connectors.d/orders.toml:12:5" or "environment variable SLUICE__…".
 struct Origin {
-  std::string file;          // empty for an environment variable
-  std::uint32_t line = 0;    // 1-based
-  std::uint32_t column = 0;  // 1-based
-  std::string variable;      // name of the environment variable, or empty
+  std::string file;            // empty for an environment variable
+  std::uint32_t line = 0;      // 1-based
+  std::uint32_t column = 0;    // 1-based
+  std::string variable;        // name of the environment variable, or empty
+  std::string job_table{};     // of an end of a job as a whole: its table, such as "sinks.archive"
+  std::string derived_from{};  // of a value that another key stands for: that key, such as "sink.url"
   friend bool operator==(const Origin&, const Origin&) = default;
 };
 [[nodiscard]] std::string to_string(const Origin& origin);

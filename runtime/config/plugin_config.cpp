@@ -67,8 +67,8 @@ class JsonWriter {
     if (const auto* integer = tree.get<std::int64_t>()) return std::to_string(*integer);
     if (const auto* number = tree.get<double>()) {
       if (std::isfinite(*number)) return float_text(*number);
-      findings_.push_back(
-          error_at(tree.origin, fmt::format("`{}` is not finite; inf and nan cannot be given to a plugin", pointer_path(pointer))));
+      findings_.push_back(error_at(
+          tree.origin, fmt::format("`{}` is not finite; inf and nan cannot be given to a plugin", pointer_path(out_.origins, pointer))));
       return "null";
     }
     return json::serialize(json::string(std::get<std::string>(tree.value)));
@@ -109,8 +109,13 @@ void drop_formats_of_non_strings(json::value& schema) {
 
 }  // namespace
 
-std::string pointer_path(std::string_view pointer) {
-  std::string out = "plugin_config";
+std::string settings_table(const Origin& connector) {
+  return connector.job_table.empty() ? "plugin_config" : connector.job_table;
+}
+
+std::string pointer_path(const std::map<std::string, Origin>& origins, std::string_view pointer) {
+  if (const Origin origin = origin_of_pointer(origins, pointer); !origin.derived_from.empty()) return origin.derived_from;
+  std::string out = settings_table(origin_of_pointer(origins, ""));
   for (const char c : pointer) out += c == '/' ? '.' : c;
   return clean_text(out, kViolationBytesMax);
 }
@@ -147,8 +152,9 @@ void judge_by_json_schema(const PluginConfig& config, std::string_view json_sche
     // The objects around a faulty value are told as well; the innermost comes first.
     const bool is_around = std::ranges::any_of(told, [&](const std::string& inner) { return inner.starts_with(pointer); });
     if (is_around || !told.insert(pointer).second) continue;
-    findings.push_back(error_at(origin_of_pointer(config.origins, pointer),
-                                fmt::format("`{}`: {}", pointer_path(pointer), clean_text(violation.description, kViolationBytesMax))));
+    findings.push_back(
+        error_at(origin_of_pointer(config.origins, pointer),
+                 fmt::format("`{}`: {}", pointer_path(config.origins, pointer), clean_text(violation.description, kViolationBytesMax))));
   }
 }
 

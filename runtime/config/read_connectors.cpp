@@ -39,6 +39,7 @@
 #include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/transform_config.hpp"
 #include "runtime/config/tree_json.hpp"
+#include "runtime/config/urls/url_setting.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -363,14 +364,15 @@ class ConnectorReader {
   }
 
   void read_plugin_config(const PluginConnector& plugin, Tree& tree) {
-    const auto schema = schema_from_json(plugin.config_schema_json);
+    auto schema = schema_from_json(plugin.config_schema_json);
     if (!schema) {
       reading_.findings.push_back(
           error_at(reading_.tree->find("plugin")->origin, fmt::format("`{}` cannot be used: {}", plugin.id, schema.error().message())));
       return;
     }
     std::vector<Finding> findings;
-    // The whole document as a table with one member, so that names in messages begin with plugin_config.
+    declare_url(plugin, *schema);
+    // The whole document as a table with one member, so that variables and resolved settings begin with plugin_config.
     Schema wrapper{.kind = Kind::kTable};
     wrapper.members.push_back(*schema);
     wrapper.members.front().name = kPluginConfigKey;
@@ -378,12 +380,16 @@ class ConnectorReader {
     document.get<Tree::Table>()->push_back({.key = std::string(kPluginConfigKey), .key_origin = tree.origin, .value = std::move(tree)});
     overlay(document, wrapper, for_plugin_, 2, findings);
     resolve(document, findings);
-    collect_secrets(document, wrapper, "", secrets_);
-    validate(document, wrapper, "", findings);
+    Tree& written = *document.find(kPluginConfigKey);
+    written.origin.job_table = reading_.tree->origin.job_table;
+    const bool has_address = translate_url(plugin, *schema, written, secrets_, findings);
+    collect_secrets(written, *schema, settings_table(written.origin), secrets_);
+    if (!has_address) {
+      reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
+      return;
+    }
+    validate(written, *schema, settings_table(written.origin), findings);
     settings_.merge(resolve_settings(document, wrapper));
-    const Tree empty(Tree::Table{}, document.origin);
-    const Tree* const found = document.find(kPluginConfigKey);
-    const Tree& written = found == nullptr ? empty : *found;
     const std::filesystem::path directory = std::filesystem::path(reading_.file).parent_path();
     plugin_config_ = to_plugin_config(resolve_plugin_paths(written, plugin.config_schema_json, directory), findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);

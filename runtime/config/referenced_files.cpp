@@ -10,6 +10,7 @@
 #include "codec/value/schema.hpp"
 #include "core/base/checksum.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/config/plugin_config.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/validate.hpp"
@@ -49,7 +50,8 @@ class FileCollector {
     } else if (const auto* text = value.if_string(); text != nullptr && !text->empty()) {
       const std::filesystem::path file = directory / std::string(*text);
       if (std::ranges::any_of(kCredentialKeyEndings, [&](const char* ending) { return setting.ends_with(ending); })) add(setting, file);
-      if (!setting.starts_with("plugin_config") && (setting.ends_with("_format.schema") || setting.ends_with("_format.reader_schema")))
+      const bool is_of_plugin = setting.starts_with("plugin_config") || setting.starts_with("source") || setting.starts_with("sink");
+      if (!is_of_plugin && (setting.ends_with("_format.schema") || setting.ends_with("_format.reader_schema")))
         add_schema(setting, file, file);
       if (setting.starts_with("transforms[") && setting.ends_with("].script")) add_script(setting, file);
     }
@@ -116,7 +118,7 @@ std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, cons
                                              const AllowList* allowed) {
   FileCollector files(allowed);
   boost::system::error_code absent;
-  files.add_settings(boost::json::parse(config.plugin_config_json, absent), "plugin_config", {});
+  files.add_settings(boost::json::parse(config.plugin_config_json, absent), settings_table(config.origin), {});
   files.add_settings(boost::json::parse(config.transforms_json, absent), "", std::filesystem::path(config.origin.file).parent_path());
   for (const std::string& path : secret_files) files.add(std::string(kSecretFileSetting), path);
   return files.with_versions();

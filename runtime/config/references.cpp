@@ -84,6 +84,7 @@ class ReferenceText {
         continue;
       }
       out.append(rest_.substr(0, at));
+      with_defaults_.append(rest_.substr(0, at));
       rest_.remove_prefix(at);
       auto value = take_reference();
       if (!value) return std::unexpected(std::move(value).error());
@@ -96,6 +97,7 @@ class ReferenceText {
   }
   [[nodiscard]] std::vector<std::string> take_inserted() { return std::move(inserted_); }
   [[nodiscard]] Finding::Cause cause() const { return cause_; }
+  [[nodiscard]] std::string with_defaults() const { return has_default_ ? with_defaults_ + std::string(rest_) : ""; }
 
  private:
   std::unexpected<std::string> refuse(Finding::Cause cause, std::string message) {
@@ -120,6 +122,9 @@ class ReferenceText {
       fallback = name.substr(at + kDefaultSeparator.size());
       name = name.substr(0, at);
     }
+    const std::string_view literal = fallback.value_or("");
+    has_default_ = has_default_ || !literal.empty();
+    with_defaults_.append(literal.empty() ? "${}" : literal);
     // The default may be a secret.
     const std::string shown = clean_text(fmt::format("${{{}:{}}}", scheme, name), kShownReferenceBytesMax);
     rest_.remove_prefix(end + 1);
@@ -145,6 +150,8 @@ class ReferenceText {
   const AllowList* allowed_;
   std::vector<std::string> inserted_;
   Finding::Cause cause_ = Finding::Cause::kOther;
+  std::string with_defaults_;
+  bool has_default_ = false;
 };
 
 }  // namespace
@@ -165,6 +172,7 @@ void resolve_references(Tree& tree, const Environment& environment, std::vector<
     if (!resolved) {
       findings.emplace_back(error_at(tree.origin, std::move(resolved).error())).cause = references.cause();
     } else if (resolved->has_value()) {
+      tree.with_defaults = references.with_defaults();
       tree.value = **std::move(resolved);
       tree.is_external = true;
       tree.inserted = references.take_inserted();

@@ -65,6 +65,15 @@ bool is_address_only(const std::string& text) {
 
 }  // namespace
 
+bool has_secret_default(const Tree& tree, bool is_secret) {
+  const std::string& text = tree.with_defaults;
+  if (text.empty() || tree.origin.file.empty() || is_address_only(text)) return false;
+  std::vector<std::string> found = url_secrets(text);
+  if (is_secret) found.push_back(text);
+  if (is_secret) add_secret_parts(text, found);
+  return std::ranges::any_of(found, [](const std::string& secret) { return !secret.contains("${}"); });
+}
+
 void collect_secrets(const Tree& tree, const Schema& schema, const std::string& path, Secrets& out) {
   if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) {
@@ -88,6 +97,7 @@ void collect_secrets(const Tree& tree, const Schema& schema, const std::string& 
   // Of "Bearer ${env:TOKEN}" the token alone may come up somewhere.
   if (schema.is_secret)
     std::ranges::copy_if(tree.inserted, std::back_inserter(found), [&](const std::string& part) { return !part.empty() && part != text; });
+  if (has_secret_default(tree, schema.is_secret)) out.literals.push_back({tree.origin, path});
   if (found.empty()) return;
   out.values.insert(out.values.end(), found.begin(), found.end());
   if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text)) out.literals.push_back({tree.origin, path});

@@ -25,6 +25,9 @@ struct Secrets {
 // names the tree in messages.
 void collect_secrets(const Tree& tree, const Schema& schema, const std::string& path, Secrets& out);
 
+// Whether a text with a reference such as ${env:NAME:-text} spells out a secret, whether or not the variable is set.
+[[nodiscard]] bool has_secret_default(const Tree& tree, bool is_secret);
+
 // Warns about literal secrets if the file's mode lets everybody read it.
 void warn_of_literals(const std::string& file, const std::vector<LiteralSecret>& literals, std::vector<Finding>& findings);
 

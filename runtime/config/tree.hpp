@@ -25,6 +25,8 @@ struct Tree {
   // A text from an environment variable or with a ${…} reference in it: its type comes from the schema, and it is no literal secret.
   bool is_external = false;
   std::vector<std::string> inserted{};  // what its references stand for
+  // If a reference has a default: the text with the defaults, and with `${}` for the other references.
+  std::string with_defaults{};
 
   Tree();  // an empty table
   Tree(std::variant<bool, std::int64_t, double, std::string, Array, Table> value_in, Origin origin_in);

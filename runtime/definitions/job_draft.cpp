@@ -90,6 +90,7 @@ Result<JobDraft> draft_job(const Service& service, const json::value& input) {
   JobDraft draft{.name = job.name};
   for (std::size_t i = 0; i < job.ends.size(); ++i) {
     SLUICE_TRY(Document connector, require_document(config::tree_to_json(expanded->connectors[i]), job.ends[i].name));
+    connector.positions.origin.job_table = expanded->connectors[i].origin.job_table;
     SLUICE_TRY(auto declaration, declaration_of_end(connector, service.schemas()));
     draft.ends.push_back({job.ends[i].name, std::move(connector), std::move(declaration)});
   }

@@ -22,7 +22,8 @@ void locate(plugin::Outcome& outcome, const config::ConnectorConfig& config) {
   if (outcome.pointer.empty()) return;
   std::string place = config::to_string(config::origin_of_pointer(config.plugin_config_origins, outcome.pointer));
   if (place.empty()) place = config::to_string(config.origin);
-  outcome.text = fmt::format("{}{}`{}`: {}", place, place.empty() ? "" : ": ", config::pointer_path(outcome.pointer), outcome.text);
+  outcome.text = fmt::format("{}{}`{}`: {}", place, place.empty() ? "" : ": ",
+                             config::pointer_path(config.plugin_config_origins, outcome.pointer), outcome.text);
   outcome.pointer.clear();
 }
 

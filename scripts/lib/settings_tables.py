@@ -100,6 +100,8 @@ def rows(schema: Json, prefix: str, notes: dict[str, str]) -> Iterator[str]:
         elif not field.get("deprecated"):
             required = name in schema.get("required", []) or field.get("x-sluice-required")
             default = "required" if required else f"`{text(field['default'])}`" if "default" in field else "none"
+            if required and name in fields.get("url", {}).get("x-sluice-replaces", []):
+                default = "required, or in `url`"
             default = notes.get(prefix + name, "{}").replace("{}", default)
             yield f"| `{prefix}{name}` | {type_name(field)} | {default} | {allowed(field)} | {field['description']} |\n"
 

@@ -11,7 +11,7 @@ BrokerAddress BrokerAddress::parse(std::string_view text, std::uint16_t default_
   // The message omits the text, which may be a URL with a password.
   const auto invalid = [] {
     return ConfigError("/address", "the address must be host, host:port or [IPv6]:port",
-                       "instead of a URL, set username, password and tls.enabled");
+                       "name one server; `address` takes no scheme, login or path");
   };
   const bool bracketed = text.starts_with('[');
   const std::size_t end = text.find(bracketed ? ']' : ':');

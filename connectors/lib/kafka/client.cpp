@@ -174,7 +174,7 @@ ConnectorError Client::failure(const std::string& action, rd_kafka_resp_err_t er
   if (connection_error_ == RD_KAFKA_RESP_ERR__AUTHENTICATION) {
     return {"kafka.access_denied", text, {.hint = authentication_hint(settings_)}};
   }
-  return {"kafka.unavailable", text, {.hint = "check `brokers`, `tls`, `sasl` and the brokers' advertised.listeners"}};
+  return {"kafka.unavailable", text, {.hint = "check the address, `tls`, `sasl` and the brokers' advertised.listeners"}};
 }
 
 }  // namespace sluice::kafka

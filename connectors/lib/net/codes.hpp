@@ -9,7 +9,7 @@ namespace sluice {
 inline constexpr Code kNetCodes[] = {
     {"net.tls", CodeKind::kRetry, "The TLS handshake failed, or a certificate file is unreadable. Check the `tls` settings."},
     {"net.unavailable", CodeKind::kRetry,
-     "The server is unreachable, closed the connection or timed out. Check `address` and `tls.enabled`."},
+     "The server is unreachable, closed the connection or timed out. Check its address, and whether it expects TLS."},
 };
 
 }  // namespace sluice

@@ -8,7 +8,7 @@ namespace sluice {
 
 inline constexpr Code kPostgresCodes[] = {
     {"postgres.connection", CodeKind::kRetry,
-     "The connection to PostgreSQL failed. Check the server, `connection`, `password` and pg_hba.conf."},
+     "The connection to PostgreSQL failed. Check the server, its address, the login and pg_hba.conf."},
     {"postgres.setup", CodeKind::kRetry,
      "A PostgreSQL setting, privilege, table or column is missing. The connector continues once it is fixed."},
     {"postgres.sql", CodeKind::kRetry, "PostgreSQL rejected a statement. The message includes the SQLSTATE."},

@@ -27,7 +27,7 @@ constexpr int kPoolerProbeRounds = 8;
   while (reason.ends_with('\n')) reason.pop_back();
   std::ranges::replace(reason, '\n', ' ');
   throw ConnectorError("postgres.connection", "PostgreSQL connection failed: " + reason,
-                       {.hint = "Check that the server is running, and check `connection`, `password` and pg_hba.conf."});
+                       {.hint = "Check that the server is running, and check its address, the login and pg_hba.conf."});
 }
 
 // A verbose message has the SQLSTATE before each text, and a line with the place in the server's source.

@@ -13,6 +13,7 @@
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/config/transform_config.hpp"
 #include "runtime/config/tree_json.hpp"
+#include "runtime/config/urls/url_setting.hpp"
 #include "runtime/definitions/service.hpp"
 #include "runtime/pipeline/transforms/step_notices.hpp"
 #include "runtime/plugin/plugin.hpp"
@@ -39,7 +40,7 @@ json::object job_form_json(const plugin::ConnectorDescriptor& connector) {
 }
 
 json::object descriptor_json(const plugin::ConnectorDescriptor& connector) {
-  boost::system::error_code no_schema;
+  const auto type = connector.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource;
   return {{"id", connector.id},
           {"type", connector.is_sink ? "sink" : "source"},
           {"summary", connector.summary},
@@ -47,7 +48,7 @@ json::object descriptor_json(const plugin::ConnectorDescriptor& connector) {
           {"ordered", connector.ordered},
           {"parallel", connector.parallel},
           {"job", job_form_json(connector)},
-          {"config_schema", json::parse(connector.config_schema_json, no_schema)}};
+          {"config_schema", config::schema_with_url({connector.id, type, connector.config_schema_json})}};
 }
 
 Response list_plugins(Api& api) {

@@ -42,6 +42,7 @@ class DeclarationReader {
     json::object test = table(root, "test");
     out.test = {.settings = table(test, "plugin_config"), .creates = text(test, "creates"), .only_with = text(test, "only_with")};
     if (!test.empty()) note(fmt::format("[test] has no key `{}`", std::string_view(test.begin()->key())));
+    out.url = read_url(table(root, "url"));
     is_sink ? read_sink(root, out) : read_source(root, out);
     if (!root.empty()) note(fmt::format("a {} has no key `{}`", is_sink ? "sink" : "source", std::string_view(root.begin()->key())));
     return out;
@@ -93,7 +94,14 @@ class DeclarationReader {
     JobUrl out{.from_files = table(url, "from_files"),
                .from_database = table(url, "from_database"),
                .idempotent_with = text(url, "idempotent_with"),
-               .key_field = text(url, "key_field")};
+               .key_field = text(url, "key_field"),
+               .form = text(url, "form"),
+               .token = text(url, "token"),
+               .is_for_copy = take(url, "copy", json::kind::bool_) != false};
+    for (json::object below = table(url, "below_path"); !below.empty();) {
+      const std::string name = below.begin()->key();
+      out.below_path.emplace_back(texts(below, name)).push_back(name);
+    }
     const json::object common = table(url, "settings");
     for (json::object schemes = table(url, "schemes"); !schemes.empty();) {
       const std::string name = schemes.begin()->key();
@@ -110,7 +118,6 @@ class DeclarationReader {
   }
 
   void read_sink(json::object& root, JobDeclaration& out) {
-    out.url = read_url(table(root, "url"));
     for (json::object accepts = table(root, "accepts"); !accepts.empty();) {
       const std::string name = accepts.begin()->key();
       JobAcceptance& acceptance = out.accepts[kind_named(name)];

@@ -69,13 +69,17 @@ struct JobUrlScheme {
   std::int64_t port = 0;           // the default; 0 if there is none
 };
 
-// How `sluice copy` makes a sink's plugin settings from a URL. Their strings contain placeholders.
+// How the setting `url` and `sluice copy` make plugin settings from a URL. Their strings contain placeholders.
 struct JobUrl {
   std::map<std::string, JobUrlScheme, std::less<>> schemes{};
   boost::json::object from_files{};
   boost::json::object from_database{};
-  std::string idempotent_with{};  // a setting that makes a replay harmless unless it is empty
-  std::string key_field{};        // a row with this field replaces the stored row that has the same value
+  std::string idempotent_with{};                       // a setting that makes a replay harmless unless it is empty
+  std::string key_field{};                             // a row with this field replaces the stored row that has the same value
+  std::string form{};                                  // for people, such as "redis://HOST:PORT/DATABASE"
+  std::string token{};                                 // the setting for a login without a password
+  std::vector<std::vector<std::string>> below_path{};  // the path goes before one setting of each list; no list is empty
+  bool is_for_copy = true;
 };
 
 struct JobDeclaration {

@@ -7,11 +7,13 @@
 #include <cctype>
 #include <cstdlib>
 #include <filesystem>
+#include <utility>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
 #include "runtime/base/url_secrets.hpp"
+#include "runtime/config/plugin_config.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/validate.hpp"
@@ -75,7 +77,8 @@ Denial check_output(const std::filesystem::path& output) {
 
 class PluginRestrictions {
  public:
-  PluginRestrictions(const AllowList& allowed, std::vector<Finding>& findings) : allowed_(allowed), findings_(findings) {}
+  PluginRestrictions(const AllowList& allowed, std::string table, std::vector<Finding>& findings)
+      : allowed_(allowed), table_(std::move(table)), findings_(findings) {}
 
   // Checks the keys that the plugin's schema marks as paths, as commands, or as reserved for connector files.
   void paths(const Tree& value, const boost::json::value& schema, const std::string& name) {
@@ -124,7 +127,8 @@ class PluginRestrictions {
     for (std::size_t start = 0; start < connection.size();) {
       const std::size_t end = is_uri ? std::min(connection.find('&', start), connection.size()) : connection.size();
       const std::string part = connection.substr(start, end - start);
-      report(settings, "plugin_config.connection", check_libpq_files(is_uri ? percent_decoded(part) : part, is_uri));
+      report(*settings.find("connection"), member_path(table_, "connection"),
+             check_libpq_files(is_uri ? percent_decoded(part) : part, is_uri));
       start = end + 1;
     }
     // A password inside `connection` can be overridden there by an empty one, and libpq would then read ~/.pgpass.
@@ -172,17 +176,19 @@ class PluginRestrictions {
 
   void needs_ambient(const Tree& at, std::string_view keys) {
     if (allowed_.ambient_credentials) return;
-    report(at, "plugin_config",
+    report(at, table_,
            fmt::format(
                "the connector could use the daemon's own credentials; set {}, or `definitions.allow_ambient_credentials` in sluice.toml",
                keys));
   }
 
   void report(const Tree& at, std::string_view name, const Denial& denial) {
+    if (!at.origin.derived_from.empty()) name = at.origin.derived_from;
     if (denial && findings_.size() < kFindingsMax) findings_.push_back(error_at(at.origin, fmt::format("`{}`: {}", name, *denial)));
   }
 
   const AllowList& allowed_;
+  std::string table_;
   std::vector<Finding>& findings_;
 };
 
@@ -203,9 +209,9 @@ void restrict_plugin_choice(const Tree& definition, std::vector<Finding>& findin
 }
 
 void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plugin, const Tree& settings, std::vector<Finding>& findings) {
-  PluginRestrictions check(allowed, findings);
+  PluginRestrictions check(allowed, settings_table(settings.origin), findings);
   boost::system::error_code no_schema;
-  check.paths(settings, boost::json::parse(plugin.config_schema_json, no_schema), "plugin_config");
+  check.paths(settings, boost::json::parse(plugin.config_schema_json, no_schema), settings_table(settings.origin));
   // The client libraries of these connectors reach the host in ways that a schema cannot describe.
   if (const Tree* signs = settings.find("sigv4"); plugin.id == "elasticsearch_sink" && signs != nullptr) {
     if (const bool* literal = signs->get<bool>(); literal == nullptr || *literal) check.s3(settings);

@@ -59,7 +59,7 @@ class NewJob(unittest.TestCase):
 
     def log_in(self, server):
         for end, database in ("source", "shop"), ("sink", "warehouse"):
-            page.fill(f"{end}.connection", f"postgres://127.0.0.1:{server.env['PGPORT']}/{database}")
+            page.fill(f"{end}.url", f"postgres://127.0.0.1:{server.env['PGPORT']}/{database}")
             page.fill(f"{end}.username", "postgres")
         page.click("Test sink")
         page.see("set password, or definitions.allow_ambient_credentials", "#sink .bad")
@@ -116,7 +116,7 @@ class NewJob(unittest.TestCase):
         self.assertEqual(server.digest("warehouse", "sessions"), "missing")
         self.check_layout("5-running")
         self.assertNotIn(server.env["PGPASSWORD"], shown + daemon.log())
-        from_file = self.enterContext(Daemon(BUILD, {"copied": shown.replace("***", "dbname=any")}))
+        from_file = self.enterContext(Daemon(BUILD, {"copied": shown.replace("***", "postgres://127.0.0.1/any")}))
         self.assertCountEqual([row["definition"] for row in json.loads(from_file.command("check", "--expand", "--json"))["expansion"]],
                               [daemon.get(f"definitions/{key}")["definition"] for key in ("shop_source", "shop_sink")])
         self.choose(daemon, "random_source", "null_sink")

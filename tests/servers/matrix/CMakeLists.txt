@@ -11,6 +11,10 @@ endforeach()
 
 sluice_matrix_test(Matrix.source_types source_types_test.py)
 
+foreach(group IN ITEMS clickhouse kafka mongodb mysql queues s3)
+  sluice_matrix_test(Urls.${group} urls_test.py -k ${group})
+endforeach()
+
 sluice_matrix_test(ProxyFaults.coverage recovery_test.py Coverage)
 foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch postgres queues s3)
   sluice_matrix_test(ProxyFaults.${group} recovery_test.py ${group})

@@ -262,7 +262,7 @@ void HttpSink::settle_items(Write& write, Chunk chunk, const HttpResult& answer)
         write, chunk,
         ConnectorError("http.unreadable_items",
                        fmt::format("{} answered {}, but {}: {}", shown_url_, answer.status, e.what(), answer.body.substr(0, kExcerptBytes)),
-                       {.hint = "check that the paths in [plugin_config.items] match the response", .http_status = answer.status})
+                       {.hint = "check that the paths in `items` match the response", .http_status = answer.status})
             .outcome());
   }
   for (std::uint32_t i = 0; i < chunk.count; ++i) {

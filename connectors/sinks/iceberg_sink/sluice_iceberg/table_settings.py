@@ -131,7 +131,7 @@ class SettingsFollower:
         if problems:
             target.session.context.set_condition(
                 _CODE, f"table {target.label} ignores {'; and '.join(problems)}", subject=target.label,
-                hint=f"Its rows are still written. Alter the table, or change the setting; [plugin_config.tables.{target.name}] applies to this table alone.")
+                hint=f"Its rows are still written. Alter the table, or change the setting; `tables.{target.name}` applies to this table alone.")
         else:
             target.session.context.clear_condition(_CODE, target.label)
         self._compared[target.name] = self._definition(target)

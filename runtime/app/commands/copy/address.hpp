@@ -6,25 +6,14 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <boost/json/object.hpp>
 
 #include "core/base/result.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/config/urls/server_url.hpp"
 
 namespace sluice::app {
-
-// The parts keep their percent-encoding.
-struct ServerUrl {
-  std::string user{};
-  std::optional<std::string> password{};
-  std::string hosts{};
-  std::string path{};  // with its slash
-  std::vector<std::string> parameters{};
-
-  [[nodiscard]] std::string without_password(std::string_view scheme) const;
-};
 
 struct CopyAddress {
   enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kSqlite, kDeclared };
@@ -38,7 +27,7 @@ struct CopyAddress {
   std::string password_variable{};
   std::string database{};  // of a SQL server; empty if only libpq knows it
   std::string scheme{};    // with `url`, of a kDeclared address, which a UrlSink interprets
-  ServerUrl url{};
+  config::ServerUrl url{};
   bool is_spooled = false;  // a kLocal source; see spooled_input.hpp
 
   [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql || kind == Kind::kSqlite; }

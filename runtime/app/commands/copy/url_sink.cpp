@@ -2,8 +2,6 @@
 #include "runtime/app/commands/copy/url_sink.hpp"
 
 #include <algorithm>
-#include <cctype>
-#include <map>
 #include <ranges>
 #include <set>
 
@@ -13,94 +11,23 @@
 
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
-#include "runtime/base/host_port.hpp"
-#include "runtime/base/url_secrets.hpp"
 #include "runtime/config/tree_json.hpp"
+#include "runtime/config/urls/url_placeholders.hpp"
 
 namespace sluice::app {
 namespace json = boost::json;
 namespace {
 
-std::string as_url_segment(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    const auto byte = static_cast<unsigned char>(c);
-    out += std::isalnum(byte) != 0 || std::string_view("-._~").contains(c) ? std::string(1, c) : fmt::format("%{:02X}", byte);
+// The password is already a reference to its variable.
+void escape_url_settings(json::value& value, const json::value& pattern) {
+  if (value.is_object()) {
+    for (auto& member : value.get_object()) escape_url_settings(member.value(), value_field(pattern, member.key()));
+  } else if (value.is_array()) {
+    for (json::value& item : value.get_array()) escape_url_settings(item, nullptr);
+  } else if (value.is_string() && pattern != "{password}") {
+    value = config_literal(value.get_string());
   }
-  return out;
 }
-
-// Replaces the placeholders in a declaration's settings, in one pass, so that the URL's text is never searched for more.
-class UrlPlaceholders {
- public:
-  UrlPlaceholders(const CopyAddress& address, std::int64_t default_port, const std::string& table) {
-    const ServerUrl& url = address.url;
-    const std::optional<HostPort> server = url.hosts.contains(',') ? std::nullopt : split_host_port(url.hosts);
-    const std::string_view host = server ? server->host : "";
-    port_ = server && server->port ? *server->port : default_port;
-    has_own_port_ = server && server->port;
-    parts_ = {{"{address}", server && port_ != 0 ? fmt::format("{}:{}", host, port_) : url.hosts},
-              {"{host}", std::string(host.starts_with('[') ? host.substr(1, host.size() - 2) : host)},
-              {"{port}", port_ == 0 ? "" : fmt::to_string(port_)},
-              {"{user}", url.user},
-              {"{password}", address.settings.contains("password") ? text_field(address.settings, "password") : ""},
-              {"{path}", url.path.empty() ? "" : url.path.substr(1)},
-              {"{query}", url.parameters.empty() ? "" : fmt::format("?{}", fmt::join(url.parameters, "&"))},
-              {"{table}", as_url_segment(table)}};
-  }
-
-  void fill(json::value& value) {
-    if (value.is_object()) {
-      for (auto& member : value.get_object()) fill(member.value());
-    } else if (value.is_array()) {
-      for (json::value& item : value.get_array()) fill(item);
-    } else if (value.is_string()) {
-      value = filled(std::string(value.get_string()));
-    }
-  }
-
-  // Names a part of the URL that no setting has received. Empty if there is none.
-  [[nodiscard]] std::string ignored_part() const {
-    for (const char* name : {"user", "password", "path", "query"}) {
-      if (const std::string key = fmt::format("{{{}}}", name); !parts_.at(key).empty() && !used_.contains(key)) return name;
-    }
-    if (used_.contains("{address}") || parts_.at("{address}").empty()) return "";
-    if (!used_.contains("{host}")) return "host";
-    if (parts_.at("{host}").empty()) return "list of hosts";
-    return has_own_port_ && !used_.contains("{port}") ? "port" : "";
-  }
-  [[nodiscard]] bool lacks_host() const {
-    return parts_.at("{address}").empty() && (used_.contains("{address}") || used_.contains("{host}"));
-  }
-
- private:
-  json::value filled(const std::string& pattern) {
-    if (const auto whole = parts_.find(pattern); whole != parts_.end()) {
-      used_.insert(pattern);
-      if (whole->second.empty()) return nullptr;
-      if (pattern == "{port}") return port_;
-      if (pattern == "{password}") return json::string(whole->second);
-    }
-    std::string out;
-    for (std::string_view rest = pattern; !rest.empty();) {
-      const auto part = std::ranges::find_if(parts_, [&](const auto& entry) { return rest.starts_with(entry.first); });
-      if (part == parts_.end()) {
-        out += rest.front();
-        rest.remove_prefix(1);
-        continue;
-      }
-      used_.insert(part->first);
-      out += pattern.contains("://") ? part->second : percent_decoded(part->second);
-      rest.remove_prefix(part->first.size());
-    }
-    return json::string(config_literal(out));
-  }
-
-  std::map<std::string, std::string> parts_;  // percent-encoded; the password is a reference to its variable
-  std::set<std::string> used_;
-  std::int64_t port_ = 0;
-  bool has_own_port_ = false;
-};
 
 json::value url_sink_schema(const UrlSink& sink) {
   boost::system::error_code no_schema;
@@ -113,6 +40,7 @@ Result<UrlSink> read_url_sink(plugin::PluginCatalog& catalog, const std::string&
   const auto sink = std::ranges::find_if(description.connectors, &plugin::ConnectorDescriptor::is_sink);
   if (sink == description.connectors.end()) return UrlSink();
   SLUICE_TRY(config::JobDeclaration declaration, config::read_job_declaration(to_plugin_connector(description, *sink), ""));
+  if (!declaration.url.is_for_copy) return UrlSink();
   return UrlSink{.plugin = name, .descriptor = *sink, .declaration = std::move(declaration)};
 }
 
@@ -147,11 +75,14 @@ bool UrlSink::holds_address(const std::string& scheme, std::string_view key) con
 
 Result<json::object> UrlSink::settings_for(const CopyAddress& address, const std::string& table) const {
   const config::JobUrlScheme& scheme = declaration.url.schemes.at(address.scheme);
-  json::value settings = scheme.settings;
-  config::merge_patch(settings.get_object(), table.empty() ? declaration.url.from_database : declaration.url.from_files);
-  UrlPlaceholders placeholders(address, scheme.port, table);
-  placeholders.fill(settings);
-  if (placeholders.lacks_host()) return fail(Errc::kInvalidArgument, fmt::format("the URL names no host; write {}://HOST", address.scheme));
+  json::object patterns = scheme.settings;
+  config::merge_patch(patterns, table.empty() ? declaration.url.from_database : declaration.url.from_files);
+  config::ServerUrl url = address.url;
+  url.password = address.settings.contains("password") ? text_field(address.settings, "password") : "";
+  config::UrlPlaceholders placeholders(address.scheme, url, scheme.port, table);
+  json::value settings = patterns;
+  SLUICE_CHECK(placeholders.fill(settings));
+  escape_url_settings(settings, patterns);
   if (const std::string part = placeholders.ignored_part(); !part.empty()) {
     return fail(Errc::kInvalidArgument,
                 fmt::format("{}:// takes no {}; name a table with --table, and pass other settings with --destination-option",

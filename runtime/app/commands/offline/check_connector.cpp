@@ -49,9 +49,9 @@ std::optional<config::Finding> validation_error(const config::ConnectorConfig& c
   if (!validated) return config::error_at(connector.origin, validated.error().to_string());
   const auto& outcome = *validated;
   if (!outcome) return std::nullopt;
-  return config::error_at(
-      config::origin_of_pointer(connector.plugin_config_origins, outcome->pointer),
-      fmt::format("`{}`: {}{}{}", config::pointer_path(outcome->pointer), outcome->text, outcome->hint.empty() ? "" : "; ", outcome->hint));
+  return config::error_at(config::origin_of_pointer(connector.plugin_config_origins, outcome->pointer),
+                          fmt::format("`{}`: {}{}{}", config::pointer_path(connector.plugin_config_origins, outcome->pointer),
+                                      outcome->text, outcome->hint.empty() ? "" : "; ", outcome->hint));
 }
 
 std::vector<config::Finding> check_connector(const config::ConnectorConfig& connector, plugin::PluginCatalog& plugins) {

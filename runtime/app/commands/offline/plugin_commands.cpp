@@ -11,6 +11,7 @@
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/config/urls/url_setting.hpp"
 #include "runtime/plugin/projects/releases.hpp"
 
 namespace sluice::app {
@@ -41,9 +42,7 @@ json::object plugin_json(const plugin::PluginDescription& plugin) {
     row["node_local"] = connector.node_local;
     row["bulk"] = connector.bulk;
     row["batches_in_flight_max"] = connector.batches_in_flight_max;
-    boost::system::error_code error;
-    const json::value schema = json::parse(connector.config_schema_json, error);
-    row["config_schema"] = error ? json::value(nullptr) : schema;
+    row["config_schema"] = config::schema_with_url(to_plugin_connector(plugin, connector));
     connectors.push_back(std::move(row));
   }
   out["connectors"] = std::move(connectors);
@@ -87,6 +86,8 @@ void add_keys(Table& table, const json::object& schema, const std::string& prefi
   const json::value* properties = schema.if_contains("properties");
   if (properties == nullptr || !properties->is_object()) return;
   const json::value* required = schema.if_contains("required");
+  boost::system::error_code no_url;
+  const json::value* const in_url = properties->find_pointer("/url/x-sluice-replaces", no_url);
   for (const auto& property : properties->get_object()) {
     const json::object* rules = property.value().if_object();
     if (rules == nullptr || text_of_member(*rules, "deprecated") == "true") continue;
@@ -95,7 +96,9 @@ void add_keys(Table& table, const json::object& schema, const std::string& prefi
         rules->contains("x-sluice-required") ||
         (required != nullptr && required->is_array() &&
          std::ranges::any_of(required->get_array(), [&](const json::value& key) { return key == json::value(property.key()); }));
-    table.add({name, type_of(*rules), needed ? "required" : text_of_member(*rules, "default"), allowed_by(*rules),
+    const bool is_in_url = in_url != nullptr && in_url->is_array() && std::ranges::count(in_url->get_array(), json::value(name)) > 0;
+    const char* const requirement = is_in_url ? "required, or in url" : "required";
+    table.add({name, type_of(*rules), needed ? requirement : text_of_member(*rules, "default"), allowed_by(*rules),
                text_of_member(*rules, "description")});
     add_keys(table, *rules, name + ".");
   }
@@ -114,10 +117,9 @@ void print_plugin(const Console& console, const plugin::PluginDescription& plugi
     if (connector.bulk) console.print("  bulk: larger default batches; `batching.min_interval` applies\n");
     console.print(fmt::format("  idempotent replay: {}, preserves order: {}, stores its own offsets: {}, supports multiple workers: {}\n\n",
                               connector.replay_idempotent, connector.ordered, connector.own_positions, connector.parallel));
-    boost::system::error_code error;
-    const json::value schema = json::parse(connector.config_schema_json, error);
+    const json::value schema = config::schema_with_url(to_plugin_connector(plugin, connector));
     Table table({"KEY", "TYPE", "DEFAULT", "ALLOWED", "MEANING"});
-    if (!error && schema.is_object()) add_keys(table, schema.get_object(), "");
+    if (schema.is_object()) add_keys(table, schema.get_object(), "");
     console.print(table.empty() ? "takes no configuration\n" : table.text());
   }
 }

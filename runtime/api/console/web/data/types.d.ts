@@ -106,6 +106,8 @@ interface Schema {
   enum?: unknown[];
   writeOnly?: boolean;
   deprecated?: boolean;
+  examples?: unknown[];
+  'x-sluice-replaces'?: string[];
   'x-sluice-required'?: boolean;
   'x-sluice-deprecated-values'?: unknown[];
   required?: string[];

@@ -13,15 +13,20 @@ const ADDRESS_OR_LOGIN = /^(connection|url|address|brokers|host|port|database|us
  * Shows the address, the login, and the settings that have no usable default.
  * @param {PluginConnector} connector @param {string} role
  */
-function settingsEditor({ config_schema: schema, job: { examples, defaults } }, role) {
+function settingsEditor({ config_schema: schema, job: { examples: declared, defaults } }, role) {
+  // Where `url` is an alternative to the plugin's own keys, those are folded away, except for the login.
+  const url = 'url' in declared ? undefined : schema?.properties?.url;
+  const inUrl = url?.['x-sluice-replaces'] ?? [];
+  /** @type {Record<string, unknown>} */
+  const examples = url?.examples ? { ...declared, url: url.examples[0] } : declared;
   /** @type {Record<string, Schema>} */
   const properties = {};
-  const required = [];
+  const required = inUrl.length > 0 ? ['url'] : [];
   const open = [];
   for (const [key, { default: fallback, ...rules }] of Object.entries(schema?.properties ?? {})) {
     const hasDefault = key in defaults || String(fallback ?? '') !== '';
-    if (!hasDefault && (schema?.required?.includes(key) || rules['x-sluice-required'])) required.push(key);
-    const isOpen = ADDRESS_OR_LOGIN.test(key) || (!hasDefault && key in examples);
+    if (!hasDefault && !inUrl.includes(key) && (schema?.required?.includes(key) || rules['x-sluice-required'])) required.push(key);
+    const isOpen = inUrl.includes(key) ? ['username', 'password'].includes(key) : ADDRESS_OR_LOGIN.test(key) || (!hasDefault && key in examples);
     if (isOpen) open.push(key);
     // The pair of plugins decides the defaults of the other settings. A connection string stays readable, as the password has its own field.
     properties[key] = { ...rules, 'x-sluice-required': false, writeOnly: rules.writeOnly && !(key in examples) };
@@ -41,7 +46,7 @@ export function jobEnd(role, { plugins }, cluster, ask) {
   const choice = select(role, [['', `Choose a ${role}`], ...offered.map(({ label }) => [label])]);
   const chosen = () => offered.find(({ label }) => label === choice.value);
   const body = stack();
-  const region = probeRegion((message) => markInvalidFields(body, [message.replaceAll('plugin_config.', `${role}.`)]));
+  const region = probeRegion((message) => markInvalidFields(body, [message]));
   let entries = () => /** @type {string[][]} */ ([]);
 
   /** Resolves to whether the job may start. */

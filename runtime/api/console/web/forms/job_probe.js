@@ -11,7 +11,7 @@ const TONES = { error: 'bad', warning: 'warn', info: 'idle' };
 export function jobError(error) {
   if (!(error instanceof ApiError) || !['config.invalid', 'definition.exists'].includes(error.code)) return errorNotice(error);
   return h('div', { class: 'stack', role: 'alert' }, error.message.split('\n').map((line) =>
-    notice('bad', prose(line.replace(/^\S+ error: /, '').replace(/`plugin_config`: |plugin_config\./g, '')))));
+    notice('bad', prose(line.replace(/^\S+ error: /, '')))));
 }
 
 /** @param {JobProbe} probe @param {string} skipped the title if nothing was tried */
