@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/record_json.hpp>
 
+#include <algorithm>
 #include <array>
 #include <cstddef>
 #include <cstdint>
 
+#include <boost/json/basic_parser_impl.hpp>
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
@@ -12,6 +14,36 @@
 
 namespace sluice {
 namespace {
+
+struct IgnoringJsonHandler {
+  using Code = boost::json::error_code;
+  using Text = boost::json::string_view;
+  // NOLINTBEGIN(readability-identifier-naming): the names are the parser's.
+  static constexpr std::size_t max_object_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_array_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_key_size = static_cast<std::size_t>(-1);
+  static constexpr std::size_t max_string_size = static_cast<std::size_t>(-1);
+  // NOLINTEND(readability-identifier-naming)
+
+  static bool on_document_begin(Code&) { return true; }
+  static bool on_document_end(Code&) { return true; }
+  static bool on_object_begin(Code&) { return true; }
+  static bool on_object_end(std::size_t, Code&) { return true; }
+  static bool on_array_begin(Code&) { return true; }
+  static bool on_array_end(std::size_t, Code&) { return true; }
+  static bool on_key_part(Text, std::size_t, Code&) { return true; }
+  static bool on_key(Text, std::size_t, Code&) { return true; }
+  static bool on_string_part(Text, std::size_t, Code&) { return true; }
+  static bool on_string(Text, std::size_t, Code&) { return true; }
+  static bool on_number_part(Text, Code&) { return true; }
+  static bool on_int64(std::int64_t, Text, Code&) { return true; }
+  static bool on_uint64(std::uint64_t, Text, Code&) { return true; }
+  static bool on_double(double, Text, Code&) { return true; }
+  static bool on_bool(bool, Code&) { return true; }
+  static bool on_null(Code&) { return true; }
+  static bool on_comment_part(Text, Code&) { return true; }
+  static bool on_comment(Text, Code&) { return true; }
+};
 
 void append_json_name(std::string_view name, std::string& out) {
   if (out.back() != '{') out.push_back(',');
@@ -74,6 +106,32 @@ std::string record_id_hex(const Record& record) {
 }
 
 }  // namespace
+
+bool is_valid_json(std::string_view text, std::size_t depth_max) {
+  boost::json::parse_options options;
+  options.max_depth = depth_max;
+  boost::json::basic_parser<IgnoringJsonHandler> parser(options);
+  boost::json::error_code error;
+  const std::size_t taken = parser.write_some(false, text.data(), text.size(), error);
+  return !error && parser.done() && taken == text.size();
+}
+
+void append_event_json(const Batch& batch, const Record& record, std::string& out) {
+  const std::string_view payload = record.payload_or_empty();
+  const std::string_view json = payload.substr(payload.starts_with("\xEF\xBB\xBF") ? 3 : 0);
+  if (!json.empty() && is_valid_json(json, kJsonNestingMax)) {
+    // In valid JSON, a line break is only ever white space.
+    const auto start = static_cast<std::ptrdiff_t>(out.size());
+    out.append(json);
+    out.erase(std::remove_if(out.begin() + start, out.end(), [](char c) { return c == '\n' || c == '\r'; }), out.end());
+  } else if (record.is_tombstone() || !is_utf8(payload)) {
+    append_record_json(batch, record, out);
+  } else {
+    out.push_back('{');
+    append_json_text("message", payload, out);
+    out.push_back('}');
+  }
+}
 
 std::string format_name(Format format) {
   static constexpr std::array<std::string_view, 7> kNames{"raw", "json", "text", "csv", "avro", "protobuf", "flatbuffers"};

@@ -101,10 +101,12 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
              "Output file, absolute or relative to the connector file. Its directory must exist.");
   b.path("path");
   b.optional("format", &FileSinkConfig::format, LineFormat::kNdjson,
-             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `csv` writes its fields.");
+             "`ndjson` writes one JSON object per line; `raw` writes only the payload; `csv` writes its fields.");
   b.choices({LineFormat::kNdjson, LineFormat::kRaw, LineFormat::kCsv});
+  b.optional("record_envelope", &FileSinkConfig::record_envelope, true,
+             "Wrap each payload of `ndjson` in an object with the record's id, key, headers and position.");
   b.optional("nested_payload", &FileSinkConfig::nested_payload, false,
-             "Write a JSON payload as a nested value instead of an escaped string.");
+             "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
   b.optional("tombstone_text", &FileSinkConfig::tombstone_text, "", {.min = 0, .max = 1024},
              "The line that `raw` writes for a tombstone. If it is empty, a tombstone fails.");
   b.optional("flush_interval", &FileSinkConfig::flush_interval, Duration(1000), {Duration(1), hours(1)},
@@ -237,7 +239,9 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
 }
 
 void FileSink::encode(const Batch& batch, const Record& record, std::string& out) const {
-  if (config_.format == LineFormat::kNdjson) {
+  if (config_.format == LineFormat::kNdjson && !config_.record_envelope) {
+    append_event_json(batch, record, out);
+  } else if (config_.format == LineFormat::kNdjson) {
     append_record_json(batch, record, config_.nested_payload, out);
   } else if (record.is_tombstone() && config_.format == LineFormat::kRaw && !config_.tombstone_text.empty()) {
     out.append(config_.tombstone_text);

@@ -35,6 +35,7 @@ struct FileSinkConfig {
   RotateConfig rotate;
   CsvConfig csv;
   bool nested_payload = false;
+  bool record_envelope = true;
   std::string tombstone_text;
   ExportFormat export_format = ExportFormat::kNone;
   std::string export_columns;

@@ -174,7 +174,8 @@ std::uint32_t HttpSink::send(Write& write, Chunk chunk) {
   free->is_free = false;
   free->chunk = chunk;
   free->has_renewed_token = write.token_renewed;
-  std::vector<HttpHeader> ours{{"Content-Type", content_type_of(config_.mode, write.batch[chunk.first].format())}};
+  std::vector<HttpHeader> ours{
+      {"Content-Type", content_type_of(config_.mode, config_.record_envelope ? Format::kJson : write.batch[chunk.first].format())}};
   if (!login.empty()) ours.push_back({"Authorization", login});
   if (config_.compression == Compression::kGzip) ours.push_back({"Content-Encoding", "gzip"});
   const std::string key = config_.mode == Mode::kIndividual ? dedup_key(write.batch, write.batch[chunk.first]) : "";

@@ -55,8 +55,10 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
   b.alias("mode", "format");
   b.optional("payload_only", &HttpSinkConfig::payload_only, false,
              "In formats ndjson and json_array, send each payload without the envelope that holds its id, key, offset and headers.");
+  b.optional("record_envelope", &HttpSinkConfig::record_envelope, false,
+             "Wrap each payload in an object with the record's id, key, headers and position. It overrides payload_only.");
   b.optional("nested_payload", &HttpSinkConfig::nested_payload, false,
-             "Write a JSON payload as a nested value instead of an escaped string.");
+             "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
   b.choices({Compression::kNone, Compression::kGzip});
   b.optional("idempotent", &HttpSinkConfig::idempotent, false,
@@ -89,6 +91,7 @@ void HttpSinkConfig::validate() const {
   if (has_login && !url.starts_with(redact_url(url))) throw ConfigError("/url", "the URL contains credentials, and another login is set");
   validate_statuses(*this);
   validate_headers(*this);
+  if (mode == Mode::kText && record_envelope) throw ConfigError("/record_envelope", "format text has no envelope; use ndjson");
   if (mode == Mode::kIndividual && items.is_used()) {
     throw ConfigError("/items", "items requires a batch format: ndjson, json_array or text");
   }

@@ -51,6 +51,7 @@ struct HttpSinkConfig : HttpApiSettings {
   Mode mode = Mode::kIndividual;
   bool payload_only = false;
   bool nested_payload = false;
+  bool record_envelope = false;
   Compression compression = Compression::kNone;
   bool idempotent = false;
   std::uint32_t max_in_flight = 1;

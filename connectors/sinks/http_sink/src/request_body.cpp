@@ -17,7 +17,8 @@ namespace {
 constexpr std::size_t kPayloadDepthMax = 256;
 
 [[noreturn]] void throw_unrepresentable(const char* code, const char* text) {
-  throw RecordError(code, text, {.hint = "use format ndjson or json_array without payload_only, which can carry any record"});
+  throw RecordError(code, text,
+                    {.hint = "set record_envelope = true with format individual, ndjson or json_array, which can then carry any record"});
 }
 
 std::string_view required_payload(const Record& record) {
@@ -33,7 +34,7 @@ void append_payload_json(std::string_view payload, std::string& body) {
   boost::json::parse_options options;
   options.max_depth = kPayloadDepthMax;
   boost::json::error_code error;
-  boost::json::parse(text, error, &memory, options);
+  if (!is_valid_json(payload, kPayloadDepthMax)) boost::json::parse(text, error, &memory, options);
   if (error == boost::json::error::too_deep) throw_unrepresentable("http.bad_payload", "the payload is nested more than 256 levels deep");
   if (error) {
     body += boost::json::serialize(text);
@@ -44,7 +45,8 @@ void append_payload_json(std::string_view payload, std::string& body) {
 }
 
 void append_batch_element(const HttpSinkConfig& config, const Batch& batch, const Record& record, std::string& body) {
-  if (config.mode != Mode::kText && !config.payload_only) return append_record_json(batch, record, config.nested_payload, body);
+  if (config.mode != Mode::kText && (config.record_envelope || !config.payload_only))
+    return append_record_json(batch, record, config.nested_payload, body);
   std::string_view payload = required_payload(record);
   if (!is_utf8(payload)) throw_unrepresentable("http.bad_payload", "the payload is not UTF-8 text");
   if (config.mode != Mode::kText) return append_payload_json(payload, body);
@@ -82,7 +84,10 @@ std::uint32_t encode_batch(const HttpSinkConfig& config, const Batch& batch, std
 
 std::uint32_t encode_body(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first, std::uint32_t count, std::string& body) {
   std::uint32_t encoded = 1;
-  if (config.mode == Mode::kIndividual) {
+  if (config.mode == Mode::kIndividual && config.record_envelope) {
+    body.clear();
+    append_record_json(batch, batch[first], config.nested_payload, body);
+  } else if (config.mode == Mode::kIndividual) {
     body.assign(required_payload(batch[first]));
   } else {
     encoded = encode_batch(config, batch, first, count, body);

@@ -306,6 +306,8 @@ std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, st
   }
   if (settings_.format == SinkFormat::kRaw) {
     object.body += record.payload_or_empty();
+  } else if (!settings_.record_envelope) {
+    append_event_json(batch, record, object.body);
   } else {
     append_record_json(batch, record, settings_.nested_payload, object.body);
   }

@@ -30,7 +30,11 @@ void PartitionWriter::read_named(const Batch& batch, const Record& record, Named
   entry.text = record.payload_or_empty();
   if (settings_.format == SinkFormat::kNdjson) {
     entry.own_text.clear();
-    append_record_json(batch, record, settings_.nested_payload, entry.own_text);
+    if (settings_.record_envelope) {
+      append_record_json(batch, record, settings_.nested_payload, entry.own_text);
+    } else {
+      append_event_json(batch, record, entry.own_text);
+    }
     entry.text = entry.own_text;
   }
   const bool has_envelope = settings_.envelope == Envelope::kConnect && !record.is_tombstone();

@@ -108,7 +108,7 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
-             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns; "
+             "`ndjson` writes one JSON object per line; `raw` writes only the payload; `parquet` writes its fields as columns; "
              "`avro` writes container files, and needs `object_template`.");
   b.optional("mode", &SinkSettings::mode, SinkMode::kAppend,
              "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots. "
@@ -118,8 +118,10 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("staged", &SinkSettings::staged, false,
              "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
   bind_parquet(b);
+  b.optional("record_envelope", &SinkSettings::record_envelope, true,
+             "Wrap each payload of `ndjson` in an object with the record's id, key, headers and position.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
-             "Write a JSON payload as a nested value instead of an escaped string.");
+             "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");
   b.choices({Compression::kNone, Compression::kGzip, Compression::kZstd});
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");

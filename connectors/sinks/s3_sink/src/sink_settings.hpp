@@ -91,6 +91,7 @@ struct SinkSettings : ClientSettings {
   bool narrow_numbers = false;
   bool infer_types = false;
   bool nested_payload = false;
+  bool record_envelope = true;
   Compression compression = Compression::kNone;
   Size object_size{};
   Size part_size{};

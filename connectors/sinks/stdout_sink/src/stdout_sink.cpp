@@ -11,10 +11,12 @@ namespace sluice::stdout_sink {
 
 void StdoutSinkConfig::bind(Binding<StdoutSinkConfig>& b) {
   b.optional("format", &StdoutSinkConfig::format, LineFormat::kNdjson,
-             "Output format: `ndjson` prints the whole record as JSON, `raw` only the payload.");
+             "Output format: `ndjson` prints one JSON object per line, `raw` only the payload.");
   b.choices({LineFormat::kNdjson, LineFormat::kRaw});
+  b.optional("record_envelope", &StdoutSinkConfig::record_envelope, true,
+             "Wrap each payload of `ndjson` in an object with the record's id, key, headers and position.");
   b.optional("nested_payload", &StdoutSinkConfig::nested_payload, false,
-             "Write a JSON payload as a nested value instead of an escaped string.");
+             "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
 }
 
 StdoutSink::StdoutSink(Config config, Context& context) : config_(config), context_(context), out_(STDOUT_FILENO, context.stop()) {}
@@ -36,7 +38,9 @@ void StdoutSink::write(const Batch& batch, WriteResult& result) {
   for (std::uint32_t i = 0; i < batch.size(); ++i) {
     const Record record = batch[i];
     line.clear();
-    if (config_.format == LineFormat::kNdjson) {
+    if (config_.format == LineFormat::kNdjson && !config_.record_envelope) {
+      append_event_json(batch, record, line);
+    } else if (config_.format == LineFormat::kNdjson) {
       append_record_json(batch, record, config_.nested_payload, line);
     } else {
       line.append(record.payload_or_empty());

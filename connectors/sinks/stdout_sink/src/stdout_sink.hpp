@@ -17,6 +17,7 @@ namespace sluice::stdout_sink {
 struct StdoutSinkConfig {
   LineFormat format = LineFormat::kNdjson;
   bool nested_payload = false;
+  bool record_envelope = true;
 
   static void bind(Binding<StdoutSinkConfig>& b);
 };
