@@ -6,11 +6,18 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
+#include <utility>
 
 #include <sluice/gzip.hpp>
 #include <sluice/http_request_head.hpp>
+#include <sluice/json_document.hpp>
 #include <sluice/line_decoder.hpp>
+#include <sluice/outcome.hpp>
+#include <sluice/record_json.hpp>
 #include <sluice/utf8.hpp>
+
+#include "form.hpp"
 
 namespace sluice::webhook_source {
 namespace {
@@ -18,6 +25,8 @@ namespace {
 struct MediaType {
   bool is_json = false;
   bool is_text = false;
+  bool is_lines = false;
+  bool is_form = false;
   std::string charset{};
 };
 
@@ -27,6 +36,8 @@ MediaType media_type_of(const HttpPost& post) {
   const auto parts = split_http_list(headers.empty() ? "" : headers.front(), ';');
   if (parts.empty()) return type;
   type.is_json = parts.front().find("json") != std::string::npos;
+  type.is_lines = parts.front().ends_with("ndjson") || parts.front().find("jsonl") != std::string::npos;
+  type.is_form = parts.front() == "application/x-www-form-urlencoded";
   // XML declares its own encoding, which a conversion would make wrong.
   type.is_text = type.is_json || (parts.front().starts_with("text/") && parts.front() != "text/xml");
   for (const std::string& part : parts) {
@@ -47,14 +58,8 @@ std::string detect_body_encoding(const std::string& charset, std::string_view bo
   return is_legacy && !is_utf8(body) ? charset : "auto";
 }
 
-std::variant<DecodedBody, HttpAnswer> split_body(const WebhookConfig& config, const MediaType& type, std::string_view body) {
-  const std::string encoding = config.encoding == "auto" ? detect_body_encoding(type.charset, body) : config.encoding;
-  DecodedBody decoded{.declared_json = type.is_json || config.mode == Mode::kNdjson};
-  if (config.mode == Mode::kIndividual) {
-    const bool converts = config.encoding == "auto" ? type.is_text : config.encoding != "binary";
-    decoded.payloads.push_back(converts ? decode_text(body, encoding) : std::string(body));
-    return decoded;
-  }
+std::variant<DecodedBody, HttpAnswer> split_lines(const WebhookConfig& config, std::string_view body, const std::string& encoding) {
+  DecodedBody decoded{.declared_json = true};
   LineDecoder lines({.max_line_bytes = body.size(), .encoding = encoding});
   lines.feed(body);
   lines.finish();
@@ -65,6 +70,47 @@ std::variant<DecodedBody, HttpAnswer> split_body(const WebhookConfig& config, co
     }
     decoded.payloads.emplace_back(line->text);
   }
+  return decoded;
+}
+
+std::variant<DecodedBody, HttpAnswer> split_array(const WebhookConfig& config, JsonValue array) {
+  DecodedBody decoded{.declared_json = true};
+  for (const JsonValue item : array) {
+    if (decoded.payloads.size() == config.queue_records) {
+      return HttpAnswer{413, fmt::format("the array has more items than queue_records ({})", config.queue_records)};
+    }
+    item.append_json(decoded.payloads.emplace_back());
+  }
+  return decoded;
+}
+
+// Senders often give JSON a wrong media type, so the content comes first.
+std::variant<DecodedBody, HttpAnswer> split_by_content(const WebhookConfig& config, const MediaType& type, std::string body) {
+  const std::string_view text = std::string_view(body).substr(std::min(body.find_first_not_of(" \t\r\n"), body.size()));
+  if (text.starts_with('[')) {
+    try {
+      JsonDocument document;
+      return split_array(config, document.parse(text));
+    } catch (const RecordError&) {  // NOLINT(bugprone-empty-catch): the body is then one record
+    }
+  }
+  const std::string_view first_line = text.substr(0, text.find('\n'));
+  if (text.starts_with('{') && first_line.size() < text.size() && is_valid_json(first_line, kJsonNestingMax))
+    return split_lines(config, text, "binary");
+  std::optional<std::string> form = type.is_form ? form_to_json(body) : std::nullopt;
+  DecodedBody decoded{.declared_json = true};
+  decoded.payloads.push_back(form ? *std::move(form) : std::move(body));
+  return decoded;
+}
+
+std::variant<DecodedBody, HttpAnswer> split_body(const WebhookConfig& config, const MediaType& type, std::string_view body) {
+  const std::string encoding = config.encoding == "auto" ? detect_body_encoding(type.charset, body) : config.encoding;
+  if (config.mode == Mode::kNdjson || (config.mode == Mode::kAuto && type.is_lines)) return split_lines(config, body, encoding);
+  const bool converts = config.encoding == "auto" ? type.is_text : config.encoding != "binary";
+  std::string text = converts ? decode_text(body, encoding) : std::string(body);
+  if (config.mode == Mode::kAuto) return split_by_content(config, type, std::move(text));
+  DecodedBody decoded{.declared_json = type.is_json};
+  decoded.payloads.push_back(std::move(text));
   return decoded;
 }
 

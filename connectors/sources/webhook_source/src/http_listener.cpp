@@ -166,6 +166,7 @@ class Session {
   static HttpPost head_of(const Parser& parser, const HttpRequestHead& head) {
     HttpPost post;
     post.path = head.target().substr(0, head.target().find('?'));
+    if (post.path.size() < head.target().size()) post.query = head.target().substr(post.path.size() + 1);
     post.content_codings = head.content_codings();
     for (const auto& field : parser.get()) {
       post.headers.emplace_back(std::string(field.name_string().data(), field.name_string().size()),

@@ -19,6 +19,7 @@ struct HttpPost {
   std::vector<std::pair<std::string, std::string>> headers;
   std::vector<std::string> content_codings;  // in lower case
   std::string body;
+  std::string query{};  // as sent, without the question mark
 
   // The values of all headers of this name, in order; upper and lower case are the same.
   [[nodiscard]] std::vector<std::string_view> values_of(std::string_view name) const;

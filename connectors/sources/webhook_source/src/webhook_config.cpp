@@ -21,7 +21,8 @@ void WebhookConfig::bind(Binding<WebhookConfig>& b) {
   b.required("port", &WebhookConfig::port, {0, 65'535}, "TCP port to listen on. 0 picks a free port and logs it.");
   b.optional("path", &WebhookConfig::path, "/", {.min = 1, .max = 1024}, "URL path to accept, without a query. Other paths get 404.");
   b.optional("mode", &WebhookConfig::mode, Mode::kIndividual,
-             "individual stores each request body as one record. ndjson stores each non-blank line as one.");
+             "individual stores each request body as one record. ndjson stores each non-blank line as one. "
+             "auto splits JSON arrays and JSON lines, and turns a form into an object.");
   b.optional("encoding", &WebhookConfig::encoding, "auto", {.min = 1, .max = 64},
              "Character encoding of bodies: auto, binary (never convert), or an iconv name such as windows-1252.");
   b.optional("max_body", &WebhookConfig::max_body, 1 * kMiB, {Size{1}, 64 * kMiB},
@@ -33,6 +34,8 @@ void WebhookConfig::bind(Binding<WebhookConfig>& b) {
   b.optional("keep_headers", &WebhookConfig::headers, {}, {.min = 0, .max = 64},
              "Request headers to copy to record headers, spelled as given here.");
   b.alias("headers", "keep_headers");
+  b.optional("keep_query", &WebhookConfig::keep_query, {}, {.min = 0, .max = 64},
+             "Query parameters to copy to record headers. All others are dropped, because they may be tokens.");
   b.optional("secret", &WebhookConfig::secret, Secret(), {.min = 1, .max = 4096},
              "Exact value that secret_header must have. Other requests get 403.");
   b.optional("secret_header", &WebhookConfig::secret_header, "Authorization", {.min = 1, .max = 256},
@@ -68,6 +71,7 @@ void WebhookConfig::validate() const {
   }
   if (std::find(headers.begin(), headers.end(), "") != headers.end())
     throw ConfigError("/keep_headers", "keep_headers contains an empty name");
+  if (std::ranges::count(keep_query, "") > 0) throw ConfigError("/keep_query", "keep_query contains an empty name");
 }
 
 }  // namespace sluice::webhook_source

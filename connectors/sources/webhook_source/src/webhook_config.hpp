@@ -16,10 +16,11 @@ namespace sluice::webhook_source {
 enum class Mode : std::uint8_t {
   kIndividual,  // a request is a record
   kNdjson,      // each line of a request is one
+  kAuto,        // the body decides
 };
 
 constexpr auto enum_names(Mode) {
-  return std::to_array<EnumName<Mode>>({{"individual", Mode::kIndividual}, {"ndjson", Mode::kNdjson}});
+  return std::to_array<EnumName<Mode>>({{"individual", Mode::kIndividual}, {"ndjson", Mode::kNdjson}, {"auto", Mode::kAuto}});
 }
 
 struct WebhookConfig {
@@ -32,6 +33,7 @@ struct WebhookConfig {
   Size max_decompressed_body;
   std::string key_header;
   std::vector<std::string> headers;
+  std::vector<std::string> keep_query;
   Secret secret;  // empty = none is asked for
   std::string secret_header;
   Duration timeout{0};

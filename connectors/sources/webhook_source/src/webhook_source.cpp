@@ -7,56 +7,21 @@
 #include <chrono>
 #include <utility>
 
-#include <boost/json/basic_parser_impl.hpp>
+#include <sluice/record_json.hpp>
 #include <sluice/utf8.hpp>
 
 #include "body_decoder.hpp"
+#include "form.hpp"
 
 namespace sluice::webhook_source {
 namespace {
 
-// Takes whatever a parser finds and keeps nothing of it.
-struct Nothing {
-  using Code = boost::json::error_code;
-  using Text = boost::json::string_view;
-  // NOLINTBEGIN(readability-identifier-naming): the names are the parser's.
-  static constexpr std::size_t max_object_size = static_cast<std::size_t>(-1);
-  static constexpr std::size_t max_array_size = static_cast<std::size_t>(-1);
-  static constexpr std::size_t max_key_size = static_cast<std::size_t>(-1);
-  static constexpr std::size_t max_string_size = static_cast<std::size_t>(-1);
-  // NOLINTEND(readability-identifier-naming)
-
-  static bool on_document_begin(Code&) { return true; }
-  static bool on_document_end(Code&) { return true; }
-  static bool on_object_begin(Code&) { return true; }
-  static bool on_object_end(std::size_t, Code&) { return true; }
-  static bool on_array_begin(Code&) { return true; }
-  static bool on_array_end(std::size_t, Code&) { return true; }
-  static bool on_key_part(Text, std::size_t, Code&) { return true; }
-  static bool on_key(Text, std::size_t, Code&) { return true; }
-  static bool on_string_part(Text, std::size_t, Code&) { return true; }
-  static bool on_string(Text, std::size_t, Code&) { return true; }
-  static bool on_number_part(Text, Code&) { return true; }
-  static bool on_int64(std::int64_t, Text, Code&) { return true; }
-  static bool on_uint64(std::uint64_t, Text, Code&) { return true; }
-  static bool on_double(double, Text, Code&) { return true; }
-  static bool on_bool(bool, Code&) { return true; }
-  static bool on_null(Code&) { return true; }
-  static bool on_comment_part(Text, Code&) { return true; }
-  static bool on_comment(Text, Code&) { return true; }
-};
-
-// Nested at most 32 deep, as everywhere in the daemon.
-bool is_json(std::string_view text) {
-  boost::json::basic_parser<Nothing> parser(boost::json::parse_options{});
-  boost::json::error_code error;
-  const std::size_t taken = parser.write_some(false, text.data(), text.size(), error);
-  return !error && parser.done() && taken == text.size();
-}
+// As everywhere in the daemon.
+constexpr std::size_t kLabelledJsonDepthMax = 32;
 
 // What the bytes are, whatever the sender says of them.
 Format format_of(std::string_view payload, bool is_said_to_be_json) {
-  if (is_said_to_be_json && is_json(payload)) return Format::kJson;
+  if (is_said_to_be_json && is_valid_json(payload, kLabelledJsonDepthMax)) return Format::kJson;
   return is_utf8(payload) ? Format::kText : Format::kRaw;
 }
 
@@ -148,6 +113,10 @@ void WebhookSource::take(const HttpPost& post, ListenerHandler::Answer answer) {
   std::vector<Header> headers;
   for (const std::string& name : config_.headers) {
     for (const std::string_view value : post.values_of(name)) headers.emplace_back(name, value);
+  }
+  const FormFields query = config_.keep_query.empty() ? FormFields() : decode_form(post.query);
+  for (const auto& [name, value] : query) {
+    if (std::ranges::count(config_.keep_query, name) > 0) headers.emplace_back(name, value);
   }
   SourceRecord record{.headers = headers, .origin_timestamp_us = context_.wall_us()};
   const auto keys = config_.key_header.empty() ? std::vector<std::string_view>() : post.values_of(config_.key_header);
