@@ -189,6 +189,7 @@ struct ConnectorConfig {
   Safeguards safeguards{};
   std::vector<ReferencedFile> referenced_files{};
   LoadedForms loaded{};
+  std::string event_json{};  // the setting `event`; empty if it is off
   friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;
 };
 

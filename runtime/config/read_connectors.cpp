@@ -225,7 +225,8 @@ class ConnectorReader {
   void read_only_transforms() {
     if (!expand()) return;
     Tree& tree = *reading_.tree;
-    std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) { return !is_chain_key(member) && member.key != "edition"; });
+    std::erase_if(*tree.get<Tree::Table>(),
+                  [](const TreeMember& member) { return !is_chain_key(member) && member.key != "edition" && member.key != "event"; });
     resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     ConnectorConfig config;
@@ -287,6 +288,7 @@ class ConnectorReader {
       reading_.config->plugin_config_json = std::move(plugin_config_.json);
       reading_.config->plugin_config_origins = std::move(plugin_config_.origins);
       reading_.config->transforms_json = std::move(transforms_json);
+      reading_.config->event_json = event_setting(*reading_.tree);
       reading_.config->secrets = secrets_.values;
     }
     if (allowed_ == nullptr) warn_of_literals(reading_.file, secrets_.literals, reading_.findings);

@@ -5,12 +5,16 @@
 #include <filesystem>
 
 #include <fmt/format.h>
+#include <boost/json/serialize.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/url_secrets.hpp"
 #include "runtime/config/module_support.hpp"
 #include "runtime/config/plugin_config.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
+#include "runtime/transform/events/event_rule.hpp"
 
 namespace sluice::config {
 namespace {
@@ -31,7 +35,7 @@ void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& s
     for (std::size_t i = 0; i < items->size(); ++i) collect_chain_secrets((*items)[i], item_path(path, i), secrets);
   } else if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) {
-      if (member.key == "fields") continue;  // its keys are the user's field names
+      if (member.key == "fields" || member.key == "event") continue;  // its keys are the user's field names
       if (is_secret_name(member.key)) {
         collect_secrets(member.value, {.kind = Kind::kAny, .is_secret = true}, member_path(path, member.key), secrets);
       } else {
@@ -64,7 +68,25 @@ void check_deduplicating_sink(const Tree& connector, std::vector<Finding>& findi
   }
 }
 
+// Returns the setting `event` if it is on and valid.
+const Tree* checked_event_setting(const Tree& connector, std::vector<Finding>& findings) {
+  const std::string text = event_setting(connector);
+  if (text.empty()) return nullptr;
+  const Tree* const setting = connector.find("event");
+  transform::Arena arena;
+  const auto rule = transform::EventRule::read(transform::parse_json(text, arena).value_or(transform::Value()));
+  if (rule) return setting;
+  findings.push_back(error_at(setting->origin, fmt::format("`{}`: {}", chain_key_path(rule.error().pointer), rule.error().message)));
+  return nullptr;
+}
+
 }  // namespace
+
+std::string event_setting(const Tree& connector) {
+  const Tree* const setting = connector.find("event");
+  const bool is_off = setting == nullptr || (setting->get<bool>() != nullptr && !*setting->get<bool>());
+  return is_off ? std::string() : boost::json::serialize(tree_to_json(*setting));
+}
 
 std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings) {
   Tree::Table keys;
@@ -74,7 +96,9 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
     const auto* items = value->get<Tree::Array>();
     if (items == nullptr || !items->empty()) keys.push_back({.key = key, .key_origin = value->origin, .value = *value});
   }
+  const Tree* const event = checked_event_setting(connector, findings);
   if (keys.empty()) return {};
+  if (event != nullptr) keys.push_back({.key = "event", .key_origin = event->origin, .value = *event});
   const Tree* const edition = connector.find("edition");
   const std::int64_t* const number = edition != nullptr ? edition->get<std::int64_t>() : nullptr;
   if (number != nullptr && *number >= kFirstDescribingEdition && std::ranges::count(keys, "transforms", &TreeMember::key) > 0)

@@ -17,6 +17,9 @@ inline constexpr std::array kChainSettings{"input_format", "input_key_format", "
 // Returns the keys as JSON, or an empty string if none is set. Compiles the chain once to report errors with their position.
 [[nodiscard]] std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings);
 
+// Returns the setting `event` as JSON, or an empty string if it is off. read_transforms() validates it.
+[[nodiscard]] std::string event_setting(const Tree& connector);
+
 // Refuses a router in a sink that names its destinations by the unrouted topic.
 void check_routing_sink(const Tree& connector, std::string_view plugin_config_json, std::vector<Finding>& findings);
 

@@ -37,7 +37,8 @@ Tree json_to_tree(const json::value& value, const Tree& positions) {
   if (const auto* array = value.if_array()) {
     const auto* known = positions.get<Tree::Array>();
     Tree::Array items;
-    for (const json::value& item : *array) items.push_back(json_to_tree(item, known != nullptr ? known->at(items.size()) : parent));
+    for (const json::value& item : *array)
+      items.push_back(json_to_tree(item, known != nullptr && items.size() < known->size() ? known->at(items.size()) : parent));
     return {std::move(items), positions.origin};
   }
   if (value.is_bool()) return {value.get_bool(), positions.origin};

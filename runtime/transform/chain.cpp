@@ -156,7 +156,9 @@ class PlannedChain final : public Chain {
       return;
     }
     if (record.payload && (!plan_.is_identity || options_.trace)) {
-      const auto value = plan_.decoder->decode(record, arena_);
+      auto value = plan_.decoder->decode(record, arena_);
+      if (!value && plan_.tolerates_text && value.error().is(Errc::kDecode) && !starts_like_object(as_text(*record.payload)))
+        value = std::optional(string_or_bytes(as_text(*record.payload)));
       if (!value) result_of(event).failure = Failure{"input_format", value.error()};
       if (!value || !*value) return;
       unchanged_[index_of(event)].read(**value, arena_);

@@ -17,6 +17,8 @@ struct Event {
   bool modified = false;        // a step may have changed the payload
   bool unwrapped = false;       // the payload is the row of a change event
   bool outbox_message = false;  // the payload is an application's message, and no longer a row
+  bool completed = false;       // EventRule has added the time and the origin
+  bool holds_line = false;      // EventRule has moved the text to `message`, and no parser has read it
 
   // The object {key, headers, timestamp, topic}. Header names may repeat in it.
   Value& metadata(Arena& arena);

@@ -75,7 +75,7 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   if (table.find("type") == nullptr)
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
-  plan.stages.push_back(Stage::read(options, plan.stages.size(), chain));
+  plan.stages.push_back(Stage::read(options, plan.stages.size(), chain, plan.events.get()));
   plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
   plan.is_stateless = plan.is_stateless && is_stateless_step(table);
   auto finished = options.finish();
@@ -98,11 +98,17 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   Options root(*config, "");
   static const Keys kChainKeys{optional_key("input_format", KeyKind::kAny, R"("auto")"),
                                optional_key("output_format", KeyKind::kAny, R"("auto")"), optional_key("transforms", KeyKind::kAny),
-                               optional_key("describe_fields", KeyKind::kBool, "false")};
+                               optional_key("describe_fields", KeyKind::kBool, "false"), optional_key("event", KeyKind::kAny)};
   root.declare(kChainKeys);
   auto input = read_codec(root, "input_format", chain, plan.configuration);
   auto output = read_codec(root, "output_format", chain, plan.configuration);
   plan.keys = read_key_formats(root, chain, plan.configuration);
+  if (const Value* const setting = root.find("event")) {
+    auto rule = EventRule::read(*setting);
+    if (!rule) return std::unexpected(rule.error());
+    plan.events = std::make_unique<StepEvents>(*std::move(rule), root.get("transforms"));
+    plan.tolerates_text = input.type == "auto";
+  }
   if (const Value* const list = root.find("transforms")) {
     if (!list->is(Kind::kArray)) root.reject("transforms", "\"transforms\" must be a list of tables; write [[transforms]]");
     plan.steps = *list;

@@ -8,6 +8,7 @@
 #include <sluice/change/headers.hpp>
 
 #include "runtime/changes/records.hpp"
+#include "runtime/transform/events/step_events.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 
 namespace sluice::transform {
@@ -58,14 +59,16 @@ void withhold_bulk_change(Event& event, std::span<const std::string> row_columns
 
 }  // namespace
 
-Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain) {
+Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain, StepEvents* events) {
   static const Keys kStageKeys{required_key("type"), optional_key("name"), optional_key("when", KeyKind::kAny),
                                choice_key("on_error", {"fail", "pass", "drop"}), optional_key("warn_missing", KeyKind::kBool, "true")};
   options.declare(kStageKeys);
   const std::string_view type = options.text("type");
   Stage stage{.name = fmt::format("transforms[{}] ({})", index, options.text("name", type)), .when = Condition::read(options, "when")};
   const std::size_t condition_paths = options.watches().size();
+  if (events != nullptr && events->is_needed(type, options.watches())) stage.condition_events = events;
   stage.step = make_step(type, options, chain);
+  if (events != nullptr) stage.step = events->adapt(std::move(stage.step), options, condition_paths);
   if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
   stage.on_error = read_failure_rule(options, type);
@@ -85,9 +88,11 @@ Result<bool> Stage::selects(Event& event, Arena& arena) const {
   if (markers != MarkerRule::kRoute && changes::is_marker(*event.source)) return false;
   if (!when) return true;
   SLUICE_CHECK(check_memory(arena));
-  SLUICE_TRY(const bool holds, when->evaluate(event, arena));
+  std::optional<Event> copy;
+  Event& tested = condition_events != nullptr && condition_events->make_event(copy.emplace(event), arena) ? *copy : event;
+  SLUICE_TRY(const bool holds, when->evaluate(tested, arena));
   // Malformed JSON has no fields, so it would slip past a conditional mask.
-  if (!holds) SLUICE_CHECK(when->check_payload(event, arena));
+  if (!holds) SLUICE_CHECK(when->check_payload(tested, arena));
   return holds;
 }
 

@@ -7,6 +7,8 @@
 
 namespace sluice::transform {
 
+class StepEvents;
+
 // Names a step that failed on the record and passed it on. It repeats for several steps.
 inline constexpr std::string_view kStepFailedHeader = "sluice.failed_step";
 
@@ -24,9 +26,10 @@ struct Stage {
   bool hides = false;                                  // the step hides sensitive data
   std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
   std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown
+  StepEvents* condition_events = nullptr;              // set if `when` tests the record's event
 
   // Reads transforms[index], and reports errors through the options.
-  [[nodiscard]] static Stage read(Options& options, std::size_t index, const ChainOptions& chain);
+  [[nodiscard]] static Stage read(Options& options, std::size_t index, const ChainOptions& chain, StepEvents* events = nullptr);
 
   // Whether the step applies to the event.
   [[nodiscard]] Result<bool> selects(Event& event, Arena& arena) const;

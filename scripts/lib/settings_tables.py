@@ -87,6 +87,8 @@ def default_notes(schema: Json) -> dict[str, str]:
     first_changes: dict[str, int] = {}
     # Each key keeps the note of its last entry in this order: the newest edition, and within it the first entry of the declaration.
     for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: (edition_of(entry), "edition" in entry and "jobs_only" in entry)):
+        if "with" in entry or "sources" in entry:  # the connector's page explains such an exception
+            continue
         for key, value in dotted(entry.get("plugin_config", {})):
             notes[key] = default_note(entry, value, first_changes.setdefault(key, edition_of(entry)))
     return notes

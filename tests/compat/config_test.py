@@ -41,6 +41,7 @@ def unmasked(shown, written):
 def edition_2_rules(declaration):
     """The parts of a job declaration that decide what a file of edition 2 resolves to."""
     rules = {name: declaration.get(name) for name in ("when", "produces", "topics", "unique_names", "key_setting", "offers", "accepts")}
+    rules["offers"] = {name: offer for name, offer in declaration.get("offers", {}).items() if name != "events"}  # wanted from edition 3 on
     rules["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= 2]
     rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()}
     return {name: value for name, value in rules.items() if value}

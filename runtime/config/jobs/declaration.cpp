@@ -36,6 +36,7 @@ class DeclarationReader {
       for (const json::value& item : list.get_array()) out.defaults.push_back(read_defaults(item));
     }
     out.unique_names = texts(root, "unique_names");
+    out.event_lists = texts(root, "event_lists");
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
     out.node_local_with = texts(root, "node_local_with");
@@ -58,6 +59,8 @@ class DeclarationReader {
     if (out.edition < 2 && !out.is_for_jobs_only) note("[[defaults]] needs an `edition` of at least 2, or `jobs_only`");
     out.when = table(out.file, "when");
     out.unless = texts(out.file, "unless");
+    out.with = texts(out.file, "with");
+    out.sources = texts(out.file, "sources");
     return out;
   }
 
@@ -229,12 +232,14 @@ Result<JobDeclaration> declaration_for_settings(const PluginConnector& connector
   return plain;
 }
 
-json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job, const json::object& settings) {
+json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job, const json::object& settings,
+                              std::string_view source) {
   json::object file;
   for (const JobDefaults& defaults : declaration.defaults) {
     if (defaults.edition > edition || (defaults.is_for_jobs_only && !is_in_job) || !has_settings(settings, defaults.when)) continue;
-    if (std::ranges::none_of(defaults.unless, [&](const std::string& key) { return settings.contains(key); }))
-      merge_patch(file, defaults.file);
+    if (!defaults.sources.empty() && std::ranges::count(defaults.sources, source) == 0) continue;
+    const auto is_set = [&](const std::string& key) { return settings.contains(key); };
+    if (std::ranges::all_of(defaults.with, is_set) && std::ranges::none_of(defaults.unless, is_set)) merge_patch(file, defaults.file);
   }
   return file;
 }

@@ -56,10 +56,12 @@ struct JobTables {
 // Settings that apply beneath the user's.
 struct JobDefaults {
   boost::json::object file{};
-  std::int64_t edition = 0;           // the first edition that has them
-  bool is_for_jobs_only = false;      // connector files do not get them
-  boost::json::object when{};         // plugin settings that must have these values
-  std::vector<std::string> unless{};  // plugin settings that must be absent
+  std::int64_t edition = 0;            // the first edition that has them
+  bool is_for_jobs_only = false;       // connector files do not get them
+  boost::json::object when{};          // plugin settings that must have these values
+  std::vector<std::string> unless{};   // plugin settings that must be absent
+  std::vector<std::string> with{};     // plugin settings that must be present
+  std::vector<std::string> sources{};  // if any: the job's source must be one of these connectors
 };
 
 [[nodiscard]] bool is_url_scheme(std::string_view text);
@@ -87,8 +89,9 @@ struct JobDeclaration {
   std::vector<std::string> unique_names{};
   std::string directory{};
   RecordKind produces = RecordKind::kObjects;
-  std::string topics{};       // a glob; empty if the source writes only its own topic
-  std::string key_setting{};  // the setting that names the key field of undescribed rows
+  std::string topics{};                    // a glob; empty if the source writes only its own topic
+  std::string key_setting{};               // the setting that names the key field of undescribed rows
+  std::vector<std::string> event_lists{};  // lists: of a source's headers that become fields, or of a sink's identifying fields
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
   JobConnectionTest test{};
@@ -106,15 +109,17 @@ struct JobDeclaration {
 inline constexpr const char* kMirrorOffer = "mirror";
 // Wanted for every sink that takes the records as objects or bytes.
 inline constexpr const char* kAppendOnlyOffer = "append_only";
+// Wanted for every sink that gets events.
+inline constexpr const char* kEventsOffer = "events";
 
 // Returns the defaults for a connector that declares nothing. A variant that it lacks changes nothing.
 [[nodiscard]] Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, std::string_view variant);
 // The same for the variant that these plugin settings select, if any.
 [[nodiscard]] Result<JobDeclaration> declaration_for_settings(const PluginConnector& connector, const boost::json::object& settings);
 
-// The part of a connector file that goes beneath these plugin settings.
+// The part of a connector file that goes beneath these plugin settings. `source` is the id of the job's source.
 [[nodiscard]] boost::json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job,
-                                                   const boost::json::object& settings);
+                                                   const boost::json::object& settings, std::string_view source = {});
 
 // Whether `settings` has each member of `wanted`, with the same value. A list in `wanted` also matches each of its items.
 [[nodiscard]] bool has_settings(const boost::json::object& settings, const boost::json::object& wanted);

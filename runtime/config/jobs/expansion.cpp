@@ -73,6 +73,9 @@ void add_derived(Tree& document, json::object derived) {
     if (!*verify->get<bool>()) derived.erase("verify");
     std::erase_if(*document.get<Tree::Table>(), [](const TreeMember& member) { return member.key == "verify"; });
   }
+  // `event = true` asks for the derived table.
+  std::erase_if(*document.get<Tree::Table>(),
+                [](const TreeMember& member) { return member.key == "event" && tree_to_json(member.value) == true; });
   const json::value written = tree_to_json(document).as_object()["transforms"];
   if (json::value* const steps = derived.if_contains("transforms"); steps != nullptr && steps->is_array() && written.is_array()) {
     const auto repeated = std::ranges::remove_if(steps->get_array(), [&](const json::value& step) {
@@ -88,7 +91,8 @@ void add_derived(Tree& document, json::object derived) {
   merge_below(document, tree);
 }
 
-Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, const PluginConnector& plugin, const Tree& document) {
+Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, const PluginConnector& plugin, const Tree& document,
+                                std::string_view source) {
   JobMember member{.key = job.key_of(end),
                    .plugin = string_at(document, "plugin"),
                    .connector = plugin,
@@ -96,7 +100,10 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
                    .has_transforms = document.find("transforms") != nullptr,
                    .unique_suffix = "_" + end.name};
   SLUICE_TRY(member.declaration, declaration_for_settings(plugin, member.settings));
-  member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, member.settings);
+  member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, member.settings, source);
+  if (const Tree* const event = document.find("event")) member.event = tree_to_json(*event);
+  const std::string format = string_at(document, "output_format");
+  member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";
   member.base["edition"] = job.edition;
   return member;
 }
@@ -143,7 +150,7 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
     Tree& document = out.connectors.emplace_back(end_as_connector(end.table, *plugin, findings));
     if (is_source) append_steps(document, {}, job.transforms);
     document.origin.job_table = table_of_end(end, plugin->type);
-    auto member = member_of_job(job, end, *plugin, document);
+    auto member = member_of_job(job, end, *plugin, document, spec.source.connector.id);
     if (member) {
       (is_source ? spec.source : spec.sinks.emplace_back()) = *std::move(member);
     } else {

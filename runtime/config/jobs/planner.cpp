@@ -10,6 +10,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/config/jobs/database_rules.hpp"
+#include "runtime/config/jobs/event_plan.hpp"
 #include "runtime/config/tree_json.hpp"
 
 namespace sluice::config {
@@ -145,6 +146,7 @@ Result<SinkTerms> agree_terms(const JobMember& source, const JobMember& sink, co
   const JobAcceptance& acceptance = sink.declaration.accepts.at(kind);
   SinkTerms terms{.kind = kind, .file = acceptance.file, .offers = acceptance.wants};
   if (kind == RecordKind::kObjects || kind == RecordKind::kBytes) terms.offers.emplace_back(kAppendOnlyOffer);
+  if (gets_events(source, sink, kind)) terms.offers.emplace_back(kEventsOffer);
   std::erase_if(terms.offers, [&](const std::string& name) {
     const auto offer = source.declaration.offers.find(name);
     return offer == source.declaration.offers.end() || (offer->second.sends_changes && kind != RecordKind::kChanges) ||
@@ -192,7 +194,7 @@ std::vector<std::string> choose_offers(const JobMember& source, const std::vecto
 
 // Steps that only further sinks want run in those sinks, so that the first sink's records do not change.
 bool move_steps_to_sinks(const std::string& name, const JobOffer& offer, std::vector<SinkTerms>& terms) {
-  if (terms.front().wants(name) || !offer.file.contains("transforms") || !settings_of(offer.file).empty()) return false;
+  if (!offer.file.contains("transforms") || !settings_of(offer.file).empty()) return false;
   for (SinkTerms& sink : terms) {
     if (sink.wants(name)) merge_patch(sink.file, offer.file);
   }
@@ -274,7 +276,9 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   std::string table_name;
   for (const std::string& name : choose_offers(source, terms, layout)) {
     const JobOffer& offer = source.declaration.offers.at(name);
-    if (move_steps_to_sinks(name, offer, terms)) continue;
+    // Two offers may be the same, and their steps must run only once.
+    const auto is_same = [&](const std::string& other) { return source.declaration.offers.at(other).file == offer.file; };
+    if (std::ranges::none_of(terms.front().offers, is_same) && move_steps_to_sinks(name, offer, terms)) continue;
     merge_patch(plan.source, offer.file);
     if (!offer.has_one_topic) continue;
     plan.routes_tables = false;
@@ -284,11 +288,14 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   plan_database_source(job, plan);
   for (const std::string& setting : source.declaration.unique_names)
     plan.fixed_settings[setting] = source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name);
+  std::vector<RecordKind> kinds;
   for (std::size_t i = 0; i < terms.size(); ++i) {
+    kinds.push_back(terms[i].kind);
     PlannedSink& sink = plan.sinks.emplace_back(plan_sink(job, job.sinks[i], terms[i], plan.routes_tables));
     if (!table_name.empty() && terms[i].kind == RecordKind::kChanges && !terms[i].wants(one_topic_offer))
       name_tables_by_record(sink, job.sinks[i].settings, table_name);
   }
+  plan_events(source, job.sinks, kinds, plan);
   return plan;
 }
 

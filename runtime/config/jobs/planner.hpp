@@ -18,6 +18,8 @@ struct JobMember {
   boost::json::object settings{};  // the plugin settings that the user chose; the plan adapts to them but does not contain them
   bool has_transforms = false;     // of the user
   std::string unique_suffix{};     // keeps the unique names of several sinks apart
+  boost::json::value event{};      // the user's setting, or null
+  bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
 };
 
 struct JobSpec {
@@ -33,7 +35,7 @@ struct JobSpec {
 struct PlannedSink {
   boost::json::object file{};
   bool ignores_keys = false;                 // the source sends rows, and this sink appends them
-  boost::json::object rewritten_settings{};  // strings that replace the user's
+  boost::json::object rewritten_settings{};  // values that replace the user's
 };
 
 struct PlannedJob {

@@ -453,6 +453,10 @@ const Schema& connector_schema() {
     out.members.push_back(process_schema());
     out.members.push_back(verify_schema());
     out.members.push_back(streams_schema());
+    out.members.push_back({.name = "event",
+                           .kind = Kind::kAny,
+                           .description = "How a record becomes an [event](events.md) for steps and sinks: `true`, `false` or a table.",
+                           .default_note = "off; a job derives it"});
     out.members.push_back({.name = "input_format",
                            .kind = Kind::kAny,
                            .description = "How to decode payloads: a format name, or a table with `type` and the format's options.",

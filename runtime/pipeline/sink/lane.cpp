@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
+#include "runtime/transform/events/event_rule.hpp"
 
 namespace sluice::pipeline {
 
@@ -181,7 +182,7 @@ bool Lane::take_fresh(Instant now, std::uint64_t records_max, LaneBatch& batch) 
       if (full) break;
       --fresh_records_;
       fresh_bytes_ -= held_bytes(record, outputs);
-      if (outputs && outputs->filtered()) {
+      if ((outputs && outputs->filtered()) || (options_.skips_blank_lines && transform::is_blank_text(record.record))) {
         settle_filtered(record.offset);
         continue;
       }

@@ -32,6 +32,7 @@ struct LaneOptions {
   bool commit_before_next = true;
   bool takes_blocks = false;
   bool takes_mixed_blocks = false;
+  bool skips_blank_lines = false;  // they count as filtered
 
   [[nodiscard]] bool takes(const client::LogBlock& block) const;
 };

@@ -21,6 +21,7 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   records_.clear();
   headers_.clear();
   ranges_.clear();
+  event_payloads_.reset();
   for (const client::LogBlock& block : batch.blocks) {
     client::LogRecord carrier{block.offset, block.timestamp, {}};
     carrier.record.id = block.first_id();
@@ -30,18 +31,20 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   }
   for (std::size_t i = 0; i < batch.items.size(); ++i) {
     const client::LogRecord& from = *batch.items[i].record;
+    const auto retried = origins.find(from.offset);
+    const std::string_view topic = retried != origins.end() ? retried->second.source.topic.topic : to.topic.topic;
     if (batch.outputs.empty()) {
       // The headers follow the payload, which nothing has read lately.
       constexpr std::size_t kPrefetchDistance = 8;
       const std::size_t ahead = std::min(i + kPrefetchDistance, batch.items.size() - 1);
       __builtin_prefetch(batch.items[ahead].record->record.headers.encoded().data());
-      add_record(from, from.record);
+      add_event(topic, from, from.record);
       continue;
     }
     const auto& parts = batch.outputs[i]->parts;
     for (std::uint32_t part = 0; part < parts.size(); ++part) {
       const auto& routed = parts[part].topic;
-      add_record(from, parts[part].record.view(), routed ? std::string_view(*routed) : std::string_view());
+      add_event(topic, from, parts[part].record.view(), routed ? std::string_view(*routed) : std::string_view());
       records_.back().part_index = part;
       if (parts.size() > 1) records_.back().flags |= SLUICE_RECORD_IS_PART;
     }
@@ -62,6 +65,11 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   batch_.epoch = to.epoch.value();
   batch_.records = records_.data();
   return batch_;
+}
+
+void SinkBatch::add_event(std::string_view topic, const client::LogRecord& from, const RecordView& content, std::string_view routed_topic) {
+  if (events_ == nullptr) return add_record(from, content, routed_topic);
+  add_record(from, events_->of_topic(topic).apply(content, from.timestamp, event_payloads_), routed_topic);
 }
 
 void SinkBatch::add_record(const client::LogRecord& from, const RecordView& content, std::string_view routed_topic) {

@@ -11,6 +11,7 @@
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
+#include "runtime/transform/events/event_rule.hpp"
 
 namespace sluice::pipeline {
 
@@ -102,7 +103,7 @@ std::optional<Ending> SinkWorker::open_instance(const std::shared_ptr<plugin::Lo
   if (!created) return failed(std::move(created).error());
   instance_ = *std::move(created);
   watch(instance_);
-  writer_ = std::make_unique<SinkWriter>(session_, *instance_, partitions_, lane_options().batching);
+  writer_ = std::make_unique<SinkWriter>(session_, *instance_, partitions_, lane_options({}).batching);
   if (instance_->completes_later() && descriptor_.own_positions) {
     return failed(refused(
         plugin::OutcomeClass::kFatal, "pipeline.positions_complete_later",
@@ -148,14 +149,15 @@ std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
 }
 
 void SinkWorker::add_partition(PartitionClaim claim) {
-  partitions_.push_back(std::make_unique<SinkPartition>(session_, std::move(claim), lane_options(), descriptor_.version));
+  const LaneOptions options = lane_options(claim.assignment.topic.topic);
+  partitions_.push_back(std::make_unique<SinkPartition>(session_, std::move(claim), options, descriptor_.version));
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
     partitions_.back()->shown_at = status.partitions.size();
     partitions_.back()->show(status.partitions.emplace_back(), *context_.clock);
   });
 }
 
-LaneOptions SinkWorker::lane_options() const {
+LaneOptions SinkWorker::lane_options(std::string_view topic) const {
   LaneOptions options;
   options.ordering = config().ordering;
   options.failure = config().failure;
@@ -165,6 +167,8 @@ LaneOptions SinkWorker::lane_options() const {
   options.record_delays = context_.retries.record;
   options.takes_blocks = instance_->takes_blocks();
   options.takes_mixed_blocks = instance_->takes_mixed_blocks();
+  const auto events = transform::EventRule::for_sink(config().event_json);
+  options.skips_blank_lines = events && events->of_topic(topic).skips_blank_lines();
   options.own_positions = descriptor_.own_positions;
   options.commit_before_next = !descriptor_.own_positions && !descriptor_.replay_idempotent && !instance_->completes_later();
   return options;

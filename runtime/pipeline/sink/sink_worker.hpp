@@ -30,7 +30,7 @@ class SinkWorker final : public Worker {
   [[nodiscard]] std::optional<Ending> open_instance(const std::shared_ptr<plugin::LoadedPlugin>& plugin);
   [[nodiscard]] std::optional<Ending> assign(std::vector<PartitionClaim> claims);
   void add_partition(PartitionClaim claim);
-  [[nodiscard]] LaneOptions lane_options() const;
+  [[nodiscard]] LaneOptions lane_options(std::string_view topic) const;
 
   // Without a partition there is nothing to do until the end.
   [[nodiscard]] Ending rest();

@@ -13,8 +13,8 @@ namespace {
 
 // All that the sink may read until the last record of the batch is done.
 struct Submission {
-  explicit Submission(const WorkerContext& context)
-      : abi(context.cluster_id), latencies(context.latencies), clock(*context.clock), began(clock.monotonic()) {}
+  Submission(const WorkerContext& context, transform::EventRule* events)
+      : abi(context.cluster_id, events), latencies(context.latencies), clock(*context.clock), began(clock.monotonic()) {}
   Submission(const Submission&) = delete;
   Submission& operator=(const Submission&) = delete;
   ~Submission() { latencies->observe(Stage::kWrite, clock.monotonic() - began); }
@@ -115,7 +115,7 @@ void SinkWriter::after_write(SinkPartition& partition, const plugin::WriteReport
 }
 
 void SinkWriter::submit(SinkPartition& partition) {
-  const auto submission = std::make_shared<Submission>(session_.context());
+  const auto submission = std::make_shared<Submission>(session_.context(), events_.get());
   submission->batch = std::exchange(batch_, {});
   for (const LaneBatch::Item& item : submission->batch.items) {
     const auto origin = partition.reader.origins().find(item.record->offset);

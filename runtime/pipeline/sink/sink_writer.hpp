@@ -23,7 +23,8 @@ class SinkWriter {
       : session_(session),
         instance_(instance),
         partitions_(partitions),
-        sink_batch_(session.context().cluster_id),
+        events_(transform::EventRule::for_sink(session.config().event_json)),
+        sink_batch_(session.context().cluster_id, events_.get()),
         rate_(rate_of(session.context()), session.now()),
         flush_timer_(instance.completes_later() ? std::chrono::milliseconds(0) : batching.flush_interval, batching.min_interval),
         retry_(session.context().retries.connector),
@@ -75,6 +76,7 @@ class SinkWriter {
   const SinkPartitions& partitions_;
   std::size_t next_partition_ = 0;
   LaneBatch batch_;
+  std::unique_ptr<transform::EventRule> events_;
   SinkBatch sink_batch_;
   OutcomeWindow redrive_window_{1.0};  // dead letters that fail again do not count towards the dead-letter ratio
   RateLimit rate_;

@@ -2,10 +2,12 @@
 // Transforms that turn text into fields.
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <sluice/line_decoder.hpp>
 #include <sluice/utf8.hpp>
 
 #include "codec/value/json.hpp"
+#include "runtime/transform/events/event_rule.hpp"
 #include "runtime/transform/parsers/grok.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/pattern.hpp"
@@ -52,7 +54,25 @@ class ParsingStep final : public Step {
   }
 
  private:
+  // The result replaces the line, and the event keeps its other fields.
+  Result<void> parse_message(Event& event, Arena& arena) const {
+    const std::span<Field> fields = event.value.fields();
+    const auto message = std::ranges::find(fields, kMessageField, &Field::name);
+    SLUICE_TRY(const auto line, to_text(message->value, arena));
+    SLUICE_TRY(const Value parsed, parse(line, arena));
+    if (fields_.target().in_payload()) {
+      event.value.erase(static_cast<std::size_t>(message - fields.begin()));
+      event.holds_line = false;
+    }
+    if (!fields_.target().is_payload()) return fields_.target().set(event, arena, parsed);
+    const Value object = parsed.is(Kind::kObject) ? parsed : EventRule::wrap(parsed, arena);
+    for (const Field& field : object.fields()) event.value.append(arena, field.name, field.value);
+    event.value.merge_duplicates();
+    return {};
+  }
+
   Result<void> parse_payload(Event& event, Arena& arena) const {
+    if (event.holds_line && event.value.find(kMessageField) != nullptr) return parse_message(event, arena);
     // A line that looked like JSON is decoded already, but the parser needs it as it was written.
     SLUICE_TRY(const auto line, event.payload_text(arena));
     SLUICE_TRY(const Value parsed, parse(line, arena));

@@ -115,7 +115,8 @@ std::int64_t InfluxdbSink::time_of(const Record& record, JsonValue object) const
     return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
   const JsonValue nested = nested_member(object, settings_.time_field);
   const std::string_view text = (nested.exists() ? nested : object[settings_.time_field]).text();
-  if (const auto time = parse_timestamp(text, static_cast<int>(settings_.precision))) return *time;
+  const int exponent = settings_.precision == Precision::kAuto ? likely_unit_exponent(text) : static_cast<int>(settings_.precision);
+  if (const auto time = parse_timestamp(text, exponent)) return *time;
   throw RecordError("influxdb.rejected",
                     "the field " + settings_.time_field + " has no valid time: \"" + std::string(text.substr(0, 100)) + '"',
                     {.hint = "use RFC 3339 with a time zone, or Unix time in the unit of `precision`, in the years 1678 to 2261"});

@@ -20,7 +20,8 @@ void Settings::bind(Binding<Settings>& b) {
              "Paths of the fields written as 64-bit integers. Other numbers are floats.");
   b.optional("time_field", &Settings::time_field, "", kName,
              "Path of the field with the point's time, as Unix time or RFC 3339. Empty means the log append time.");
-  b.optional("precision", &Settings::precision, Precision::kMilliseconds, "Unit of a Unix time in `time_field`.");
+  b.optional("precision", &Settings::precision, Precision::kMilliseconds,
+             "Unit of a Unix time in `time_field`. `auto` goes by its size, which is right from 1974 on.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 4096}, "API token.");
   bind_bulk_keys(b, 5 * kMiB);
 }

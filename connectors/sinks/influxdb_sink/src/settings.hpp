@@ -11,10 +11,13 @@
 namespace sluice::influxdb_sink {
 
 // The value is the power of ten that converts the unit to nanoseconds.
-enum class Precision : std::uint8_t { kNanoseconds = 0, kMicroseconds = 3, kMilliseconds = 6, kSeconds = 9 };
+enum class Precision : std::uint8_t { kNanoseconds = 0, kMicroseconds = 3, kMilliseconds = 6, kSeconds = 9, kAuto = 255 };
 constexpr auto enum_names(Precision) {
-  return std::to_array<EnumName<Precision>>(
-      {{"s", Precision::kSeconds}, {"ms", Precision::kMilliseconds}, {"us", Precision::kMicroseconds}, {"ns", Precision::kNanoseconds}});
+  return std::to_array<EnumName<Precision>>({{"s", Precision::kSeconds},
+                                             {"ms", Precision::kMilliseconds},
+                                             {"us", Precision::kMicroseconds},
+                                             {"ns", Precision::kNanoseconds},
+                                             {"auto", Precision::kAuto}});
 }
 
 inline constexpr const char* kPartitionTag = "sluice_partition";

@@ -35,6 +35,13 @@ std::optional<std::int64_t> parse_rfc3339(std::string_view text) {
 
 }  // namespace
 
+int likely_unit_exponent(std::string_view text) {
+  constexpr std::int64_t kSecondsMax = 100'000'000'000;
+  int exponent = 9;
+  for (std::int64_t time = std::abs(parse_unix_time(text, 0).value_or(0)); time >= kSecondsMax; time /= 1000) exponent -= 3;
+  return exponent;
+}
+
 std::optional<std::int64_t> parse_timestamp(std::string_view text, int unit_exponent) {
   return text.find(':') == std::string_view::npos ? parse_unix_time(text, unit_exponent) : parse_rfc3339(text);
 }

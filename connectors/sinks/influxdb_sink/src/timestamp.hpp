@@ -11,4 +11,7 @@ namespace sluice::influxdb_sink {
 // nothing if the text is invalid or the result does not fit.
 [[nodiscard]] std::optional<std::int64_t> parse_timestamp(std::string_view text, int unit_exponent);
 
+// The exponent of the largest unit, from seconds down, in which this Unix time is before the year 5138.
+[[nodiscard]] int likely_unit_exponent(std::string_view text);
+
 }  // namespace sluice::influxdb_sink

@@ -1,0 +1,145 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/event_plan.hpp"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <boost/json.hpp>
+
+#include "runtime/config/tree_json.hpp"
+#include "runtime/config/validate.hpp"
+
+namespace sluice::config {
+namespace json = boost::json;
+namespace {
+
+constexpr std::int64_t kFirstEventEdition = 3;
+
+json::value member_or_null(const json::object& from, std::string_view key) {
+  return from.contains(key) ? from.at(key) : json::value();
+}
+
+// Rows and changes have all their fields already.
+bool produces_events(const JobMember& source) {
+  if (!source.event.is_null()) return source.event != false;
+  const json::value edition = member_or_null(source.base, "edition");
+  return edition.is_int64() && edition.get_int64() >= kFirstEventEdition && source.declaration.produces < RecordKind::kRows &&
+         member_or_null(source.base, "event") != false;
+}
+
+bool stores_whole_payload(const JobMember& sink) {
+  const auto is_set = [&](std::string_view key) { return sink.settings.contains(key) && sink.settings.at(key) != ""; };
+  return is_set("payload_field") || is_set("payload_column");
+}
+
+json::object event_rule_of_source(const JobMember& source, const json::object& file) {
+  json::object rule = object_at(file, "event");
+  for (const std::string& setting : source.declaration.event_lists) {
+    const json::value names = member_or_null(source.settings, setting);
+    for (const json::value& name : names.is_array() ? names.get_array() : json::array()) {
+      if (!name.is_string()) continue;  // the plugin reports it
+      json::object origin;
+      origin[name.get_string()] = "$headers." + std::string(name.get_string());
+      merge_patch(rule, json::object{{"origin", std::move(origin)}, {"extend_objects", true}});
+    }
+  }
+  if (source.event.is_object()) merge_patch(rule, source.event.get_object());
+  return rule;
+}
+
+// An origin that every event has identifies a series, as a tag does.
+void list_origin_fields(const JobMember& sink, const json::object& rule, PlannedSink& planned) {
+  if (member_or_null(rule, "extend_objects") != true) return;
+  for (const std::string& setting : sink.declaration.event_lists) {
+    const bool is_written = sink.settings.contains(setting);
+    json::value names = is_written ? sink.settings.at(setting) : json::value(json::array_kind);
+    if (!names.is_array()) continue;
+    for (const auto& field : object_at(rule, "origin")) {
+      const json::value name(field.key());
+      if (field.value() != "" && std::ranges::count(names.get_array(), name) == 0) names.get_array().push_back(name);
+    }
+    (is_written ? planned.rewritten_settings : planned.file["plugin_config"].as_object())[setting] = std::move(names);
+  }
+}
+
+void store_event_rule(const JobMember& member, json::object rule, json::object& file) {
+  // The schema of the output format would lack the added fields.
+  if (member.encodes_output) rule.stable_erase("extend_objects");
+  file["event"] = rule.empty() ? json::value(true) : json::value(std::move(rule));
+}
+
+bool routes_to_sink(const ExpandedJob& part, std::size_t sink) {
+  const auto* const inputs = part.connectors[sink].find("streams")->get<Tree::Array>();
+  if (inputs != nullptr && !inputs->empty() && inputs->front().find("topic_pattern") != nullptr) return true;
+  const Tree* const setting = part.connectors.front().find("transforms");
+  const auto* const steps = setting != nullptr ? setting->get<Tree::Array>() : nullptr;
+  return steps != nullptr && std::ranges::any_of(*steps, [](const Tree& step) { return string_at(step, "type") == "route"; });
+}
+
+}  // namespace
+
+bool gets_events(const JobMember& source, const JobMember& sink, RecordKind kind) {
+  if (!sink.event.is_null()) return sink.event != false;
+  if (!produces_events(source) || kind == RecordKind::kChanges) return false;
+  if (source.encodes_output || sink.encodes_output || stores_whole_payload(sink)) return false;
+  const json::value declared = member_or_null(sink.base, "event");
+  return declared.is_null() ? kind != RecordKind::kBytes : declared != false;
+}
+
+void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, const std::vector<RecordKind>& kinds, PlannedJob& plan) {
+  json::object rule = event_rule_of_source(source, plan.source);
+  bool needs_time = false;
+  for (std::size_t i = 0; i < sinks.size(); ++i) {
+    const JobMember& sink = sinks[i];
+    json::object& file = plan.sinks[i].file;
+    json::object own = rule;
+    merge_patch(own, object_at(file, "event"));
+    if (sink.event.is_object()) merge_patch(own, sink.event.get_object());
+    needs_time = needs_time || member_or_null(own, "time") != "";
+    file.stable_erase("event");
+    if (gets_events(source, sink, kinds[i])) {
+      list_origin_fields(sink, own, plan.sinks[i]);
+      store_event_rule(sink, std::move(own), file);
+    } else if (sink.has_transforms && produces_events(source) && kinds[i] != RecordKind::kChanges) {
+      own["steps_only"] = true;
+      store_event_rule(sink, std::move(own), file);
+    }
+  }
+  if (!needs_time) rule["time"] = "";
+  plan.source.stable_erase("event");
+  if (source.has_transforms && produces_events(source) && kinds.front() != RecordKind::kChanges)
+    store_event_rule(source, std::move(rule), plan.source);
+}
+
+void unify_event_rules(std::vector<ExpandedJob>& parts) {
+  const json::value no_events = json::object{{"steps_only", true}};
+  for (std::size_t sink = 1; sink < parts.front().connectors.size(); ++sink) {
+    json::object rules;
+    json::array routed;  // the rules of the sources that also write other topics
+    for (const ExpandedJob& part : parts) {
+      const auto* const streams = part.connectors.front().find("streams")->get<Tree::Array>();
+      if (streams == nullptr || streams->empty()) return;  // validation reports it
+      const Tree* const setting = part.connectors[sink].find("event");
+      const json::value rule = setting != nullptr && tree_to_json(*setting) != false ? tree_to_json(*setting) : no_events;
+      if (routes_to_sink(part, sink) && std::ranges::count(routed, rule) == 0) routed.push_back(rule);
+      rules[string_at(streams->front(), "topic")] = rule;
+    }
+    if (std::ranges::all_of(rules, [&](const auto& rule) { return rule.value() == rules.begin()->value(); })) continue;
+    // A routed record does not tell its source. The caller then reports that the settings differ.
+    if (routed.size() > 1) continue;
+    const json::value& usual = routed.empty() ? rules.begin()->value() : routed.front();
+    json::object joined = usual.is_object() ? usual.get_object() : json::object();
+    joined["topics"] = std::move(rules);
+    for (ExpandedJob& part : parts) {
+      Tree& file = part.connectors[sink];
+      std::erase_if(*file.get<Tree::Table>(), [](const TreeMember& member) { return member.key == "event"; });
+      merge_below(file, json_to_tree(json::object{{"event", joined}}, file));
+    }
+  }
+}
+
+}  // namespace sluice::config

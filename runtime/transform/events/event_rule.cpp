@@ -1,0 +1,226 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/events/event_rule.hpp"
+
+#include <fmt/format.h>
+#include <sluice/abi/record.h>
+
+#include <algorithm>
+#include <sluice/time/rfc3339.hpp>
+#include <sluice/utf8.hpp>
+#include <utility>
+
+#include "codec/value/json.hpp"
+#include "runtime/transform/event.hpp"
+
+namespace sluice::transform {
+namespace {
+
+constexpr std::string_view kBareValueField = "value";
+constexpr std::string_view kBinaryMessageField = "message_base64";
+constexpr std::string_view kPayloadBlanks = " \t\r\n";
+
+std::string_view trimmed_payload(std::string_view text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  text.remove_prefix(std::min(text.find_first_not_of(kPayloadBlanks), text.size()));
+  return text.substr(0, text.find_last_not_of(kPayloadBlanks) + 1);
+}
+
+char folded_letter(char c) {
+  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+}
+
+// A log line is never parsed, unless it is in brackets.
+bool may_be_bare_value(std::string_view text, bool is_labelled_text) {
+  if (text.starts_with('[')) return text.ends_with(']');
+  if (is_labelled_text || text.empty()) return false;
+  return (text.starts_with('"') && text.ends_with('"')) || text == "true" || text == "false" || text == "null" || is_json_number(text);
+}
+
+// False only if the JSON text certainly has no such field.
+bool may_have_field(std::string_view json, std::string_view name) {
+  return json.contains("\\u") || json.contains("\\/") || !std::ranges::search(json, name, {}, folded_letter, folded_letter).empty();
+}
+
+bool has_builtin_format(const RecordView& record) {
+  return record.format == SLUICE_FORMAT_RAW || record.format == SLUICE_FORMAT_JSON || record.format == SLUICE_FORMAT_TEXT;
+}
+
+// A source appends its own headers to those of the sender, so the last one counts.
+std::optional<Bytes> origin_header(const RecordView& record, std::string_view name) {
+  std::optional<Bytes> found;
+  for (const HeaderView header : record.headers) {
+    if (header.name == name) found = header.value;
+  }
+  return found;
+}
+
+}  // namespace
+
+bool starts_like_object(std::string_view text) {
+  if (text.starts_with("{\"")) return true;
+  text = trimmed_payload(text);
+  if (!text.starts_with('{')) return false;
+  text = trimmed_payload(text.substr(1));
+  return text.starts_with('"') || text == "}";
+}
+
+bool is_blank_text(const RecordView& record) {
+  return record.format == SLUICE_FORMAT_TEXT && record.payload &&
+         as_text(*record.payload).find_first_not_of(kPayloadBlanks) == std::string_view::npos;
+}
+
+Configured<EventRule> EventRule::read(const Value& setting) {
+  if (!setting.is_true() && !setting.is(Kind::kObject))
+    return std::unexpected(ConfigError{"/event", R"(write true, false or a table such as { time = "received_at" })"});
+  static const Keys kEventKeys{optional_key("time", KeyKind::kString, R"("timestamp")"),
+                               optional_key("origin", KeyKind::kAny),
+                               optional_key("topics", KeyKind::kAny),
+                               optional_key("extend_objects", KeyKind::kBool, "false"),
+                               optional_key("skip_blank_lines", KeyKind::kBool, "false"),
+                               optional_key("steps_only", KeyKind::kBool, "false")};
+  Options options(setting.is_true() ? Value::object() : setting, "/event");
+  options.declare(kEventKeys);
+  EventRule rule;
+  rule.time_field_ = options.text("time");
+  rule.read_origin(options);
+  rule.extends_objects_ = options.flag("extend_objects");
+  rule.skips_blank_lines_ = options.flag("skip_blank_lines");
+  rule.is_for_steps_only_ = options.flag("steps_only");
+  const Value topics = options.get("topics");
+  if (!topics.is(Kind::kNull) && !topics.is(Kind::kObject)) options.reject("topics", "write a table with a rule for each topic");
+  for (const Field& topic : topics.fields()) {
+    auto own = read(topic.value);
+    if (!own) return own;
+    rule.topic_rules_.emplace_back(*std::move(own)).topic_ = topic.name;
+  }
+  if (const auto finished = options.finish(); !finished) return std::unexpected(finished.error());
+  return rule;
+}
+
+void EventRule::read_origin(Options& options) {
+  constexpr std::string_view kHeaders = "$headers.";
+  const Value table = options.get("origin");
+  if (!table.is(Kind::kNull) && !table.is(Kind::kObject)) options.reject("origin", R"(write a table such as { sensor = "$key" })");
+  for (const auto& [name, value] : table.fields()) {
+    const std::string_view path = value.text();
+    if (path == "$key") {
+      origin_.push_back({.name = std::string(name)});
+    } else if (path.starts_with(kHeaders) && path != kHeaders) {
+      origin_.push_back({.name = std::string(name), .header = std::string(path.substr(kHeaders.size()))});
+    } else if (!path.empty() || !value.is(Kind::kString)) {
+      options.reject("origin", fmt::format(R"('{}' must be "$key", "$headers.NAME", or "" to leave the field out)", name));
+    }
+  }
+}
+
+std::unique_ptr<EventRule> EventRule::for_sink(std::string_view setting_json) {
+  if (setting_json.empty()) return nullptr;
+  Arena arena;
+  auto rule = read(parse_json(setting_json, arena).value_or(Value()));
+  return rule ? std::make_unique<EventRule>(*std::move(rule)) : nullptr;
+}
+
+EventRule& EventRule::of_topic(std::string_view topic) {
+  const auto found = std::ranges::find(topic_rules_, topic, &EventRule::topic_);
+  return found != topic_rules_.end() ? *found : *this;
+}
+
+bool EventRule::reads_key() const {
+  return std::ranges::any_of(origin_, [](const OriginField& field) { return field.header.empty(); });
+}
+
+bool EventRule::writes(std::string_view field) const {
+  return field == kMessageField || field == kBareValueField || field == time_field_ ||
+         std::ranges::count(origin_, field, &OriginField::name) > 0 ||
+         std::ranges::any_of(topic_rules_, [&](const EventRule& rule) { return rule.writes(field); });
+}
+
+void EventRule::omit(std::string_view field) {
+  for (EventRule& rule : topic_rules_) rule.omit(field);
+  if (time_field_ == field) time_field_.clear();
+  std::erase_if(origin_, [&](const OriginField& origin) { return origin.name == field; });
+}
+
+std::optional<Value> EventRule::bare_content(const RecordView& record, Arena& arena) const {
+  if (!record.payload || !has_builtin_format(record) || (skips_blank_lines_ && is_blank_text(record))) return std::nullopt;
+  const std::string_view text = as_text(*record.payload);
+  if (starts_like_object(text)) return std::nullopt;
+  // A malformed row must become a dead letter, and not add columns to its table.
+  for (const HeaderView header : record.headers) {
+    if (header.name.ends_with(".csv_error")) return std::nullopt;
+  }
+  // PostgreSQL's text cannot hold a NUL.
+  if (!is_utf8(text) || text.contains('\0')) return Value::bytes(text);
+  if (!may_be_bare_value(trimmed_payload(text), record.format == SLUICE_FORMAT_TEXT)) return Value::string(text);
+  return parse_json(text, arena).value_or(Value::string(text));
+}
+
+Value EventRule::wrap(const Value& content, Arena& arena) {
+  const std::string_view other = content.is(Kind::kBytes) ? kBinaryMessageField : kBareValueField;
+  Value object = Value::object();
+  object.append(arena, content.is(Kind::kString) ? kMessageField : other, content);
+  return object;
+}
+
+void EventRule::complete(Value& object, const RecordView& record, TimestampUs stored_at, Arena& arena) {
+  const auto lacks = [&](std::string_view name) {
+    return std::ranges::none_of(object.fields(),
+                                [&](const Field& field) { return std::ranges::equal(field.name, name, {}, folded_letter, folded_letter); });
+  };
+  if (!time_field_.empty() && lacks(time_field_)) {
+    const std::int64_t time = record.origin_timestamp.value() != 0 ? record.origin_timestamp.value() : stored_at.value();
+    if (std::exchange(printed_us_, time) != time) printed_time_ = us_to_rfc3339(time);
+    object.append(arena, time_field_, Value::string(arena.copy(printed_time_)));
+  }
+  for (const OriginField& field : origin_) {
+    auto found = origin_header(record, field.header.empty() ? kSourceKeyHeader : std::string_view(field.header));
+    if (!found && field.header.empty()) found = record.key;
+    if (found && lacks(field.name)) object.append(arena, field.name, string_or_bytes(as_text(*found)));
+  }
+}
+
+// Inserts the fields before the closing brace. The object is parsed only if its text contains one of their names.
+bool EventRule::render_extended(const RecordView& record, TimestampUs stored_at, Arena& arena) {
+  const std::string_view text = trimmed_payload(as_text(*record.payload));
+  if (!text.ends_with('}')) return false;
+  Value added = Value::object();
+  complete(added, record, stored_at, arena);
+  if (std::ranges::any_of(added.fields(), [&](const Field& field) { return may_have_field(text, field.name); })) {
+    auto object = parse_json(text, arena);
+    if (!object) return false;
+    const std::size_t own = object->fields().size();
+    complete(*object, record, stored_at, arena);
+    added = Value::object();
+    for (const Field& field : object->fields().subspan(own)) added.append(arena, field.name, field.value);
+  }
+  if (added.fields().empty()) return false;
+  const std::string_view head = trimmed_payload(text.substr(0, text.size() - 1));
+  if (head == "{") return write_json(added, json_).has_value();
+  json_ = head;
+  if (!write_json(added, json_)) return false;
+  json_[head.size()] = ',';
+  return true;
+}
+
+RecordView EventRule::apply(const RecordView& record, TimestampUs stored_at, Arena& arena) {
+  if (is_for_steps_only_ || !record.payload || !has_builtin_format(record)) return record;
+  RecordView out = record;
+  out.format = SLUICE_FORMAT_JSON;
+  const bool is_object = starts_like_object(as_text(*record.payload));
+  if (is_object && !extends(record)) return out;
+  json_.clear();
+  scratch_.reset();
+  if (is_object) {
+    if (!render_extended(record, stored_at, scratch_)) return out;
+  } else {
+    const std::optional<Value> content = bare_content(record, scratch_);
+    if (!content) return record;
+    Value event = wrap(*content, scratch_);
+    complete(event, record, stored_at, scratch_);
+    if (!write_json(event, json_)) return record;
+  }
+  out.payload = as_bytes(arena.copy(json_));
+  return out;
+}
+
+}  // namespace sluice::transform
