@@ -9,8 +9,8 @@ from tests.support.catalogue import run
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 
-def payloads(text):
-    return [json.loads(json.loads(line)["payload"]) for line in text.splitlines() if line.startswith('{"id"')]
+def events(text):
+    return [json.loads(line) for line in text.splitlines() if line.startswith('{"id"')]
 
 
 class Postgres(Destination):
@@ -88,7 +88,7 @@ class S3(Destination):
         rows = []
         for entry in client.list_objects_v2(Bucket=self.name, Prefix=TABLE)["Contents"]:
             client.download_file(self.name, entry["Key"], str(copy))
-            rows += payloads(run("zstd", "-dc", copy))
+            rows += events(run("zstd", "-dc", copy))
         return rows
 
 
@@ -99,14 +99,14 @@ class File(Destination):
         return {"path": self.directory("output") / "records.ndjson"}
 
     def rows(self):
-        return payloads(self.daemon.read("output/records.ndjson"))
+        return events(self.daemon.read("output/records.ndjson"))
 
 
 class Stdout(Destination):
     plugin = "stdout"
 
     def rows(self):
-        return payloads(self.daemon.log())
+        return events(self.daemon.log())
 
 
 class Null(Destination):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs job files that hold only plugins, addresses and logins. Each job stops, its source changes, and it continues.
+"""Runs job files of edition 3 that hold only plugins, addresses and logins. Each job stops, its source changes, and it continues.
 
 Each group of cells is a class, and has a CTest entry. Usage: BUILD [GROUP...] [-k CELL], with sdk/python in PYTHONPATH.
 """
@@ -50,9 +50,9 @@ def new_rows(first, count):
 class Cell(unittest.TestCase):
     maxDiff = None
 
-    def create_job(self, head="", sink_settings=""):
+    def create_job(self, sink_settings=""):
         name = self.origin.name if self.origin.routes else TABLE  # a job names its slot, or else its only topic
-        self.daemon.deploy(name, head + self.ends + sink_settings)
+        self.daemon.deploy(name, EDITION_3 + self.ends + sink_settings)
         self.keys = {kind: f"{name}_{kind}" for kind in ("source", "sink")}
 
     def stored(self):
@@ -98,16 +98,16 @@ class Cell(unittest.TestCase):
         self.daemon.deploy(TABLE, EDITION_3 + source + self.ends[self.ends.index("[sink]"):])
         self.daemon.cli("run", "--until-drained", "--strict")
         (self.daemon.root / f"connectors.d/{TABLE}.toml").unlink()
-        self.create_job(EDITION_3)
+        self.create_job()
         for row in own:  # one in the snapshot, and one as a change
             self.origin.add([row])
             self.assertIn("has rows that this sink has not written", self.daemon.cli("run", "--until-drained", code=1))
             self.assertEqual(self.stored(), [(50, foreign[0]["text"])])
         if destination is to.Clickhouse:  # the engine of a file's table cannot hold changes
             self.destination.client.query(f"DROP TABLE {self.destination.name}.{TABLE}")
-        self.create_job(EDITION_3, "keep_existing_rows = false\n")
+        self.create_job("keep_existing_rows = false\n")
         self.run_and_compare(new_rows(3, 1), new_rows(1, 3))
-        self.create_job(EDITION_3)
+        self.create_job()
         self.run_and_compare(new_rows(4, 1), new_rows(1, 4))
 
     def check(self, origin, destination):
