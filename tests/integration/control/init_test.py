@@ -94,6 +94,14 @@ class Init(unittest.TestCase):
             editions = {tomllib.loads((self.root / name).read_text()).get("edition") for name in files if not name.endswith("sluice.toml")}
             self.assertEqual(editions, {3})
 
+    def test_the_examples_of_the_help_write_one_job_file(self):
+        for words in ["--help"], ["init", "--help"]:
+            name, *options = re.search(r"(?m)^  sluice init (.*)", self.sluice(*words))[1].split()
+            result = json.loads(self.sluice("init", name, *options, "--json"))
+            self.assertEqual((result["files"], result["findings"]), ([f"{name}.toml"], []))
+            job = tomllib.loads((self.root / f"{name}.toml").read_text())
+            self.assertEqual((job["edition"], job["source"]["plugin"]), (3, "file_source"))
+
     def test_the_edition_chooses_the_names_of_tables(self):
         for edition, table in ("1", "{topic}"), ("2", "{plain_name}"), ("3", "{plain_name}"):
             result = json.loads(self.init("postgres_cdc", "clickhouse", "--edition", edition, "--dir", edition, "--json"))

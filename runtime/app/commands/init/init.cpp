@@ -48,7 +48,7 @@ void print_job_summary(const Console& console, const JobPlan& plan, const fs::pa
 Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
   const std::string job_name = options.job.ends_with(".toml") ? options.job.substr(0, options.job.rfind('.')) : options.job;
   if (!options.job.empty() && !config::is_connector_key(job_name))
-    return fail(Errc::kInvalidArgument, "--job needs a name of lower-case words joined by underscores, such as `orders`");
+    return fail(Errc::kInvalidArgument, "a job needs a name of lower-case words joined by underscores, such as `orders`");
   config::DaemonConfig daemon;
   daemon.plugin_path = options.plugin_path;
   const auto catalog = make_plugin_catalog(daemon, {});

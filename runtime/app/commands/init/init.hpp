@@ -18,10 +18,10 @@ struct InitOptions {
   std::vector<std::filesystem::path> plugin_path{};
   bool full = false;  // list every setting
   std::int64_t edition = config::kNewestEdition;
-  std::string job{};  // the name of a job file to write instead
+  std::string job{};  // the name of the job file; if empty, sluice.toml and two connector files are written instead
 };
 
-// `sluice init`: writes sluice.toml and two connector files, then validates them. Writes nothing if one of them exists.
+// `sluice init`: writes a job's files, then validates them. Writes nothing if one of them exists.
 [[nodiscard]] Result<ExitCode> init_job(const Console& console, const InitOptions& options);
 
 }  // namespace sluice::app

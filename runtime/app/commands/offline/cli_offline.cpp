@@ -76,14 +76,16 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
 
 void add_init_command(CLI::App& app, CommandLine& line) {
   auto& init = line.make<InitOptions>();
-  CLI::App* command = add_command(app, line, "init", "Write a commented configuration for a source and a sink",
+  CLI::App* command = add_command(app, line, "init", "Write a job file for a source and a sink",
                                   [&init](const Console& console) { return init_job(console, init); });
   command->add_option("--source", init.source, "Source plugin, such as file or kafka_source; see `sluice plugin list`")->required();
   command->add_option("--sink", init.sink, "Sink plugin, such as stdout or postgres_sink")->required();
-  CLI::Option* topic =
-      command->add_option("--topic", init.topic, "The stream/topic between them")->transform(topic_argument)->capture_default_str();
-  command->add_option("--job", init.job, "Write one job file with this name, instead of sluice.toml and two connector files")
-      ->excludes(topic);
+  CLI::Option* topic = command->add_option("--topic", init.topic, "The stream/topic between two connector files")
+                           ->transform(topic_argument)
+                           ->capture_default_str();
+  CLI::Option* job = command->add_option("--job", init.job, "The same as JOB")->excludes(topic);
+  command->add_option("JOB", init.job, "The name of the job and its file. Without it, init writes sluice.toml and two connector files")
+      ->excludes(topic, job);
   command->add_option("--edition", init.edition, "The edition of the defaults")
       ->capture_default_str()
       ->check(CLI::Range(std::int64_t{1}, config::kNewestEdition));
