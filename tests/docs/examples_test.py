@@ -6,6 +6,7 @@ import re
 import sqlite3
 import subprocess
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 from urllib.parse import parse_qs, urlsplit
@@ -110,6 +111,8 @@ class Manual(unittest.TestCase):
         for readme in pages:
             with self.subTest(readme.parent.name):
                 example = page(readme.with_name("config.example.toml")).split("\n", 1)[1].lstrip()
+                job = tomllib.loads(example)
+                self.assertEqual((job["edition"], job[readme.parent.name.rpartition("_")[2]]["plugin"]), (3, readme.parent.name))
                 self.assertIn(f"```toml\n{example}```", page(readme).split("\n## ")[0])
                 # The default build leaves out the connectors that need more packages.
                 if (BUILD / "plugins" / f"{readme.parent.name}.so").exists():
