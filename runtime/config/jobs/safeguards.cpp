@@ -28,11 +28,20 @@ json::object as_settings_table(const json::value& value) {
   return table.is_object() ? table.get_object() : json::object();
 }
 
+// Returns the value that is written under this name or one of its aliases, or null.
+const json::value* written_setting(const json::object& settings, const json::object& schemas, std::string_view name) {
+  for (const auto& setting : settings) {
+    if (setting.key() == name || object_at(schemas, setting.key())["x-sluice-alias-of"] == json::value(name)) return &setting.value();
+  }
+  return nullptr;
+}
+
 // Returns the value at a dotted path, or its default, or an empty string.
 json::value effective_setting(const json::object& settings, const json::object& schemas, std::string_view path) {
   const std::string_view name = path.substr(0, path.find('.'));
   json::object schema = object_at(schemas, name);
-  const json::value& value = settings.contains(name) ? settings.at(name) : schema["default"];
+  const json::value* const written = written_setting(settings, schemas, name);
+  const json::value& value = written != nullptr ? *written : schema["default"];
   if (name != path) return effective_setting(as_settings_table(value), object_at(schema, "properties"), path.substr(name.size() + 1));
   return value.is_null() ? json::value("") : value;
 }
