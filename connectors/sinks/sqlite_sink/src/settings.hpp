@@ -3,7 +3,6 @@
 
 #include <sluice/mirror/sink.hpp>
 
-#include "connectors/lib/cdc/existing_rows.hpp"
 #include "connectors/lib/sql/load_settings.hpp"
 #include "connectors/lib/sql/sink_settings.hpp"
 
@@ -15,7 +14,6 @@ struct Settings : mirror::SinkSettings {
   std::string table;
   std::vector<std::string> key_columns;
   bool infer_types = false;
-  bool keep_existing_rows = false;
   std::string load_json;
   sql::LoadSettings load;
 
@@ -29,7 +27,6 @@ struct Settings : mirror::SinkSettings {
                "The key in `upsert` mode. The default is the table's primary key, or else the source's key.");
     b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
     b.optional("load", &Settings::load_json, "", {.min = 0, .max = 1U << 24U}, sql::kLoadSettingDescription);
-    b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
     bind_mirror(b);
     b.normalize([](Settings& settings) { settings.load = sql::LoadSettings::parse(settings.load_json); });
   }
