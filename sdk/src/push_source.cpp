@@ -48,7 +48,7 @@ PushResult PushSource::push_and_wait(std::span<const SourceRecord> records, Dura
 void PushSource::open(std::optional<std::string_view> state) {
   if (state) {
     throw FatalError("push_source.state", "the log has a stored state for this connector key, but this source is stateless",
-                     {.hint = "another source used this key before: choose a new key"});
+                     {.hint = "another source used this key before: run `sluice state reset`"});
   }
   queue_->open();
   try {

@@ -20,7 +20,7 @@ inline constexpr Code kTapsCodes[] = {
      "A row from a database's log lacked a large value, so the sink may have stored null. Set REPLICA IDENTITY FULL at the origin."},
     {"tap.invalid_output", CodeKind::kRetry,
      "The program wrote something that is not a valid message. The run is repeated from the stored state."},
-    {"tap.invalid_state", CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},
+    {"tap.invalid_state", CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Run `sluice state reset`."},
     {"tap.key_missing", CodeKind::kInvalidInput,
      "Records lack their key fields and were stored without a key. Set `key_fields` for the stream."},
     {"tap.line_too_long", CodeKind::kInvalidInput, "A message or catalog exceeds `max_line_bytes`. Raise it."},

@@ -137,7 +137,7 @@ class _StoredTokens:
             if version == "v1":
                 return _StoredTokens(refresh_token, access_token, renew_at_ms, lease_until_ms, lease_id, request, tuple(configured))
         raise ConnectorError("http.oauth", "the stored OAuth2 tokens have an unknown format",
-                             hint="run the plugin version that stored them, or give the connector a new key")
+                             hint="run the plugin version that stored them, or run `sluice state reset`")
 
     def encode(self) -> Secret:
         numbers = (self.renew_at_ms, self.lease_until_ms, self.lease_id, self.request, *self.configured)

@@ -54,7 +54,7 @@ struct StoredTokens {
     in >> version >> tokens.renew_at_ms >> tokens.lease_until_ms >> tokens.lease_id >> tokens.request;
     if (!in || version != "v1") {
       throw ConnectorError("http.oauth", "the stored OAuth2 tokens have an unknown format",
-                           {.hint = "run the plugin version that stored them, or give the connector a new key"});
+                           {.hint = "run the plugin version that stored them, or run `sluice state reset`"});
     }
     for (std::uint64_t fingerprint = 0; in >> fingerprint;) tokens.configured.push_back(fingerprint);
     return tokens;

@@ -15,7 +15,7 @@ namespace {
 
 [[noreturn]] void fail_corrupt_state() {
   throw FatalError("kafka.state", "the stored state is not a valid kafka_source state",
-                   {.hint = "if another source used this connector key before, choose a new key"});
+                   {.hint = "if another source used this connector key before, run `sluice state reset`"});
 }
 
 std::int32_t partition_number(std::string_view text) {

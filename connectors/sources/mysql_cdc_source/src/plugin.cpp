@@ -28,7 +28,7 @@ constexpr sluice::Code kMysqlCdcSourceCodes[] = {
      "A table is being read again, or its snapshot cannot go on. The message gives the reason."},
     {"mysql.snapshot_needed", sluice::CodeKind::kRetry,
      "Rows changed without events, and the connector may not read the table again. Request a snapshot."},
-    {"mysql.state", sluice::CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},
+    {"mysql.state", sluice::CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Run `sluice state reset`."},
     {"mysql.table", sluice::CodeKind::kRetry, "One table cannot be captured or read. The message names the cure; the other tables go on."},
     {"mysql.unlogged", sluice::CodeKind::kRetry,
      "An earlier release saw a session set sql_log_bin. Run `sluice mirror verify`, and acknowledge the condition."},

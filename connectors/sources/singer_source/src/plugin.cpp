@@ -19,7 +19,8 @@ constexpr sluice::Code kSingerSourceCodes[] = {
     {"singer.deletes_not_copied", sluice::CodeKind::kInvalidInput,
      "The tap replaced all rows of a stream, but rows deleted at the origin stay in the sinks. Set `records` or `activate_version`."},
     {"singer.method_changed", sluice::CodeKind::kGiveUp,
-     "A stream's replication method or cursor changed, and its bookmark cannot be reset. Restore the setting, or use a new key."},
+     "A stream's replication method or cursor changed, and its bookmark cannot be reset. Restore the setting, or run `sluice state "
+     "reset`."},
     {"tap.stream_silent", sluice::CodeKind::kInvalidInput,
      "A Singer tap has never written a schema or a record of a selected stream. See its log."},
 };

@@ -19,7 +19,8 @@ constexpr std::string_view kDrainingHeading = "syslog draining\n";
 void SyslogSource::open(std::optional<std::string_view> state) {
   const bool drain_unfinished = state && state->starts_with(kDrainingHeading);
   if (state && !state->starts_with(kStateHeading) && !drain_unfinished) {
-    throw FatalError("push_source.state", "another source has stored a state under this connector key", {.hint = "Choose a new key."});
+    throw FatalError("push_source.state", "another source has stored a state under this connector key",
+                     {.hint = "Run `sluice state reset`."});
   }
   if (state) gaps_.restore(state->substr(state->find('\n') + 1));
   has_state_ = state.has_value();
