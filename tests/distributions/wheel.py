@@ -49,7 +49,7 @@ class Wheel(InstallationTest):
     def test_a_scaffolded_python_source_passes_its_tests_and_runs(self):
         port = reserve_port()
         self.shell(f"""{PROGRAM} new source shop --lang python; venv/bin/pytest shop; {PROGRAM} plugin install shop --plugin-path prod/plugins
-                       {PROGRAM} init --source shop --sink stdout --job items --dir prod --plugin-path prod/plugins
+                       {PROGRAM} init items --source shop --sink stdout --dir prod --plugin-path prod/plugins
                        sed -i 's/^token = .*/token = "example-token"/; s/:8000/:{port}/' prod/items.toml""")
         api = self.system.start(f"exec /home/user/venv/bin/python /home/user/shop/example/shop_api.py {port}", "nobody")
         self.addCleanup(api.wait)

@@ -99,6 +99,7 @@ class DeclarationReader {
                .idempotent_with = text(url, "idempotent_with"),
                .key_field = text(url, "key_field"),
                .form = text(url, "form"),
+               .example = text(url, "example"),
                .token = text(url, "token"),
                .is_for_copy = take(url, "copy", json::kind::bool_) != false};
     for (json::object below = table(url, "below_path"); !below.empty();) {

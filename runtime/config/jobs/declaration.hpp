@@ -79,6 +79,7 @@ struct JobUrl {
   std::string idempotent_with{};                       // a setting that makes a replay harmless unless it is empty
   std::string key_field{};                             // a row with this field replaces the stored row that has the same value
   std::string form{};                                  // for people, such as "redis://HOST:PORT/DATABASE"
+  std::string example{};                               // what `sluice init JOB` writes
   std::string token{};                                 // the setting for a login without a password
   std::vector<std::vector<std::string>> below_path{};  // the path goes before one setting of each list; no list is empty
   bool is_for_copy = true;

@@ -102,6 +102,15 @@ class Init(unittest.TestCase):
             job = tomllib.loads((self.root / f"{name}.toml").read_text())
             self.assertEqual((job["edition"], job["source"]["plugin"]), (3, "file_source"))
 
+    def test_a_job_file_names_each_server_with_a_url(self):
+        for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats":
+            if (BUILD / f"plugins/{plugin}_sink.so").exists():
+                self.assertEqual(json.loads(self.sluice("init", plugin, "--source", plugin, "--sink", plugin, "--json"))["findings"], [])
+                job = tomllib.loads((self.root / f"{plugin}.toml").read_text())
+                self.assertEqual([job[end]["url"].split(":")[0] for end in ("source", "sink")], [plugin, plugin])
+        self.init("file", "postgres", "--job", "released")
+        self.assertIn("connection", tomllib.loads((self.root / "released.toml").read_text())["sink"])
+
     def test_the_edition_chooses_the_names_of_tables(self):
         for edition, table in ("1", "{topic}"), ("2", "{plain_name}"), ("3", "{plain_name}"):
             result = json.loads(self.init("postgres_cdc", "clickhouse", "--edition", edition, "--dir", edition, "--json"))

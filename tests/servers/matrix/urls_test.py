@@ -7,7 +7,7 @@ import shlex
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import TABLE, S3Server
-from tests.servers.matrix.matrix_test import EDITION_3, Cell, new_rows
+from tests.servers.matrix.matrix_test import Cell, new_rows
 from tests.servers.mirror_conformance.servers import shared
 from tests.support.command_line import main
 
@@ -30,7 +30,7 @@ def by_url(end, form, tls=False):
 class Urls(Cell):
     def deliver(self, origin, destination):
         self.prepare(origin, destination)
-        self.create_job(EDITION_3)
+        self.create_job()
         self.run_and_compare(new_rows(1, 2), new_rows(1, 2))
 
     def test_mysql_and_postgres(self):
@@ -51,7 +51,7 @@ class Urls(Cell):
 
     def test_s3(self):
         self.prepare(by_url(of.S3, "s3://{bucket}/1?endpoint={url}"), by_url(to.S3, "s3://{bucket}/lake?region=us-east-1&endpoint={url}"))
-        self.create_job(EDITION_3, 'format = "raw"\ncompression = "none"\n')
+        self.create_job('format = "raw"\ncompression = "none"\n')
         self.origin.add(new_rows(5, 1))  # 5.csv lacks the prefix
         self.drain(new_rows(1, 2))
         client, bucket = shared(S3Server).minio.s3, self.destination.name

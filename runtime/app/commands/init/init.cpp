@@ -58,7 +58,8 @@ Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
                                                      .plugin_path = options.plugin_path,
                                                      .full = options.full,
                                                      .edition = options.edition,
-                                                     .job_name = job_name}));
+                                                     .job_name = job_name,
+                                                     .writes_urls = options.writes_urls}));
   const fs::path root = options.dir == "." ? fs::path() : options.dir;
   SLUICE_CHECK(write_job(plan, root));
 

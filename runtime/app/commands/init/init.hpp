@@ -18,7 +18,8 @@ struct InitOptions {
   std::vector<std::filesystem::path> plugin_path{};
   bool full = false;  // list every setting
   std::int64_t edition = config::kNewestEdition;
-  std::string job{};  // the name of the job file; if empty, sluice.toml and two connector files are written instead
+  std::string job{};         // the name of the job file; if empty, sluice.toml and two connector files are written instead
+  bool writes_urls = false;  // false for --job, whose released files have each plugin's own address keys
 };
 
 // `sluice init`: writes a job's files, then validates them. Writes nothing if one of them exists.

@@ -100,10 +100,8 @@ std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_pa
   return kDaemonTemplate + plugin_path_section("plugins", plugin_path);
 }
 
-std::string job_end_text(const plugin::ConnectorDescriptor& connector, const std::string& plugin, const json::object& settings,
-                         const json::object& implied, bool full) {
-  boost::system::error_code no_schema;
-  json::value schema = json::parse(connector.config_schema_json, no_schema);
+std::string job_end_text(const plugin::ConnectorDescriptor& connector, json::value schema, const std::string& plugin,
+                         const json::object& settings, const json::object& implied, bool full) {
   show_as_defaults(schema, implied);
   const SettingsText text = commented_settings(schema, settings);
   return fmt::format("\n{}[{}]\n{}{}{}{}", toml_comment(connector.summary), connector.is_sink ? "sink" : "source",

@@ -20,7 +20,7 @@ namespace sluice::app {
                                               std::string_view streams_comment, bool full);
 
 // The [source] or [sink] table of a job file. `implied` are the settings that the loader derives, which are shown as defaults.
-[[nodiscard]] std::string job_end_text(const plugin::ConnectorDescriptor& connector, const std::string& plugin,
+[[nodiscard]] std::string job_end_text(const plugin::ConnectorDescriptor& connector, boost::json::value schema, const std::string& plugin,
                                        const boost::json::object& settings, const boost::json::object& implied, bool full);
 [[nodiscard]] std::string job_file_text(const std::string& name, std::int64_t edition, const std::string& ends,
                                         const std::vector<std::filesystem::path>& plugin_path);

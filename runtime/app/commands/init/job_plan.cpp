@@ -15,6 +15,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/config/jobs/planner.hpp"
 #include "runtime/config/tree_json.hpp"
+#include "runtime/config/urls/url_setting.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -99,6 +100,22 @@ void raise_relative_paths(json::value& value) {
   for (json::value& item : value.get_array()) raise_relative_paths(item);
 }
 
+// Replaces the plugin's own address keys with `url`, in the settings and in the returned schema.
+json::value use_example_url(const config::JobMember& member, json::object& settings) {
+  json::value schema = config::schema_with_url(member.connector);
+  boost::system::error_code missing;
+  const json::value* const found = schema.find_pointer("/properties/url/x-sluice-replaces", missing);
+  if (found == nullptr || !found->is_array()) return schema;
+  const json::array replaced = found->get_array();
+  for (const json::value& key : replaced) {
+    if (!key.is_string() || key == "password") continue;
+    settings.stable_erase(key.get_string());
+    schema.at("properties").as_object().stable_erase(key.get_string());
+  }
+  settings["url"] = member.declaration.url.example;
+  return schema;
+}
+
 // A job file holds only the starting values that the loader would not derive. `derived` is the plan without starting values.
 std::string job_end_section(const JobConnector& connector, const json::object& derived, const JobRequest& request) {
   const config::JobMember& member = connector.member;
@@ -117,7 +134,10 @@ std::string job_end_section(const JobConnector& connector, const json::object& d
   }
   for (auto& setting : settings) raise_relative_paths(setting.value());
   config::merge_patch(implied, config::object_at(derived, "plugin_config"));
-  return job_end_text(connector.descriptor, member.plugin, settings, implied, request.full);
+  const bool has_url = request.writes_urls && !member.declaration.url.example.empty();
+  boost::system::error_code no_schema;
+  json::value schema = has_url ? use_example_url(member, settings) : json::parse(member.connector.config_schema_json, no_schema);
+  return job_end_text(connector.descriptor, std::move(schema), member.plugin, settings, implied, request.full);
 }
 
 // A new file can have the names of its edition's job files. A default for connector files would rename the tables of older ones.

@@ -31,7 +31,8 @@ struct JobRequest {
   std::vector<std::filesystem::path> plugin_path{};
   bool full = false;  // also list the settings that keep their default, as comments
   std::int64_t edition = 1;
-  std::string job_name{};  // if set, the plan is the job file NAME.toml, and the overrides and `topic` do not apply
+  std::string job_name{};    // if set, the plan is the job file NAME.toml, and the overrides and `topic` do not apply
+  bool writes_urls = false;  // in a job file, instead of each plugin's own address keys
 };
 
 struct JobFile {

@@ -83,9 +83,10 @@ void add_init_command(CLI::App& app, CommandLine& line) {
   CLI::Option* topic = command->add_option("--topic", init.topic, "The stream/topic between two connector files")
                            ->transform(topic_argument)
                            ->capture_default_str();
-  CLI::Option* job = command->add_option("--job", init.job, "The same as JOB")->excludes(topic);
+  CLI::Option* job = command->add_option("--job", init.job, "Like JOB, but writes keys such as host instead of url")->excludes(topic);
   command->add_option("JOB", init.job, "The name of the job and its file. Without it, init writes sluice.toml and two connector files")
-      ->excludes(topic, job);
+      ->excludes(topic, job)
+      ->each([&init](const std::string&) { init.writes_urls = true; });
   command->add_option("--edition", init.edition, "The edition of the defaults")
       ->capture_default_str()
       ->check(CLI::Range(std::int64_t{1}, config::kNewestEdition));
