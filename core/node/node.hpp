@@ -68,6 +68,8 @@ struct NodeOptions {
   std::shared_ptr<const ClusterOptions> cluster{};  // null: a standalone node
   // The level of a standalone data directory that this start formats. A new cluster has the level that its `member` files require.
   metadata::FeatureLevel initial_level = metadata::kNewestFeatureLevel;
+  // Free space is checked this rarely while the disk has at least a GiB free for each second of it.
+  std::chrono::milliseconds room_interval_max = kRoomInterval;
 };
 
 // What the start found, for the log and for /ready.

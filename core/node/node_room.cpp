@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Looks at the room on the disk, and holds the reserve. Everything runs on the catalog's shard, or at the start; the file work on the I/O
 // threads.
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
@@ -62,7 +64,8 @@ void Node::Impl::judge_room(const Result<void>& looked) {
 
 void Node::Impl::watch_room() {
   Shard& shard = shard_of(kMetadataGroup);
-  shard.after(kRoomInterval, [this, &shard] {
+  const std::chrono::milliseconds until_full(room.space().free >> 20U);  // at a MiB per millisecond
+  shard.after(std::max(kRoomInterval, std::min(until_full, options.room_interval_max)), [this, &shard] {
     shard.io().submit([this] { return look_at_room(); },
                       [this](const Result<void>& looked) {
                         judge_room(looked);

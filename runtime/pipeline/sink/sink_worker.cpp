@@ -21,6 +21,7 @@ constexpr std::uint64_t kReadAheadBytesMax = 64ULL << 20;       // of one instan
 constexpr std::uint64_t kMixedReadAheadBytesMax = 16ULL << 20;  // holds as many changes in mixed blocks
 // Each read that ends empty costs a turn over all partitions, so their number per second is limited. New records end a wait at once.
 constexpr std::chrono::milliseconds kReadWaitPerPartition{30};
+constexpr std::chrono::milliseconds kSteadyReadWait{10'000};
 constexpr std::chrono::milliseconds kManyPartitionsReadWaitMax{30'000};
 
 }  // namespace
@@ -193,8 +194,10 @@ Ending SinkWorker::serve() {
       std::clamp(kReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, std::max(config().batching.bytes_max, kReadBytesMin));
   const std::uint64_t mixed_bytes_max = std::clamp(kMixedReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, read_bytes_max);
   // On the Kafka back end, a read that outlives its session keeps the partition's cursor from the next session.
-  const std::chrono::milliseconds read_wait = std::clamp(kReadWaitPerPartition * static_cast<std::int64_t>(partitions_.size()),
-                                                         kReadWaitMax, context_.partitions ? kReadWaitMax : kManyPartitionsReadWaitMax);
+  std::chrono::milliseconds read_wait = std::clamp(kReadWaitPerPartition * static_cast<std::int64_t>(partitions_.size()), kReadWaitMax,
+                                                   context_.partitions ? kReadWaitMax : kManyPartitionsReadWaitMax);
+  // A standalone log cannot lose a waiting read, so an idle sink need not repeat it often. Short sessions would pile up long reads.
+  const Instant steady_at = context_.partitions || context_.placement != Epoch() ? Instant::max() : now() + kSteadyReadWait;
   while (!stopping() && !session_.ending()) {
     if (paused()) {
       pause();
@@ -205,6 +208,7 @@ Ending SinkWorker::serve() {
     run_action();
     if (session_.ending()) break;
     const Instant turn = now();
+    if (turn >= steady_at) read_wait = std::max(read_wait, kSteadyReadWait);
     writer_->take_completions(turn);
     if (const auto stop = context_.outcomes->stop()) session_.fail(*stop, /*restartable=*/false);
     for (const auto& partition : partitions_) {

@@ -108,7 +108,9 @@ bool FileReader::poll_once(const PollRequest& request, SourceWriter& writer, boo
     if (more) watch_.skip_next_wait();
     return true;
   }
-  if (!more) watch_.wait(std::min(request.wait_until_ns, next_look_ns_) - time.monotonic_ns);
+  // The periodic scan shares the wake-up at the end of the poll, if that is near.
+  const bool defers_look = next_look_ns_ > earliest_look_ns_ && request.wait_until_ns <= next_look_ns_ + (kLookIntervalNs / 2);
+  if (!more) watch_.wait((defers_look ? request.wait_until_ns : std::min(request.wait_until_ns, next_look_ns_)) - time.monotonic_ns);
   return false;
 }
 
