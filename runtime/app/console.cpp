@@ -91,6 +91,7 @@ void Console::print(std::string_view text) const {
 }
 
 void Console::print_json(const json::value& value) const {
+  if (collected_ != nullptr) return collected_->push_back(value);
   std::string out;
   indent_json(out, value, 0);
   print(out + "\n");

@@ -9,14 +9,17 @@
 #include "runtime/app/exit_code.hpp"
 
 namespace boost::json {
+class array;
 class value;
-}
+}  // namespace boost::json
 
 namespace sluice::app {
 
 class Console {
  public:
   explicit Console(bool json) : json_(json) {}
+  // Appends JSON results to `collected` instead of printing them.
+  Console(bool json, boost::json::array& collected) : json_(json), collected_(&collected) {}
 
   [[nodiscard]] bool json() const { return json_; }
   void print(std::string_view text) const;
@@ -30,6 +33,7 @@ class Console {
 
  private:
   bool json_;
+  boost::json::array* collected_ = nullptr;
 };
 
 // Flushes stdout; false if what was printed did not all get out (a full disk, a closed pipe).

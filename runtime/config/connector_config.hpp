@@ -113,8 +113,9 @@ struct LoadedForms {
   std::string file_text{};  // not masked; empty for a stored definition
   std::string settings{};   // see settings_text(); holds secrets
   std::string settings_without_secrets{};
-  std::string expansion{};  // the document as JSON, with what its job and its edition add; not masked, and references are not resolved
-  bool is_of_job = false;   // `file_text` is a job file
+  std::string expansion{};     // the document as JSON, with what its job and its edition add; not masked, and references are not resolved
+  std::string job{};           // its name, if `file_text` is a job file
+  std::string job_data_dir{};  // in a job set: the data directory with this connector's log
   friend bool operator==(const LoadedForms& /*left*/, const LoadedForms& /*right*/) { return true; }
 };
 

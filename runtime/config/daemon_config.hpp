@@ -98,9 +98,10 @@ struct DaemonConfig {
   std::optional<KafkaApiConfig> kafka_api{};
   std::shared_ptr<const Tree> defaults;  // [defaults] as written, validated; laid below every connector file. Null if there is none.
   PlacementConfig placement{};
-  std::filesystem::path secrets_key_file{};       // secrets.key_file; empty = secrets are stored in clear text
-  SecretKeys secret_keys{};                       // from that file
-  std::map<std::string, std::string> settings{};  // those that differ from their defaults, by path; holds secrets
+  std::filesystem::path secrets_key_file{};        // secrets.key_file; empty = secrets are stored in clear text
+  SecretKeys secret_keys{};                        // from that file
+  std::map<std::string, std::string> settings{};   // those that differ from their defaults, by path; holds secrets
+  std::vector<std::filesystem::path> job_paths{};  // the files and directories of a job set; see jobs/job_set.hpp
 };
 
 }  // namespace sluice::config

@@ -39,7 +39,9 @@ std::optional<PluginConnector> choose_connector(const KnownPlugins& plugins, con
                                                 const std::string& id, const Tree& document, std::vector<Finding>& findings) {
   const auto refuse = [&](std::string_view key, const std::string& why) {
     const Tree* const at = document.find(key) != nullptr ? document.find(key) : document.find("plugin");
-    findings.push_back(error_at(at->origin, fmt::format("the plugin `{}` {}", plugin.first, why)));
+    const Finding finding = error_at(at->origin, fmt::format("the plugin `{}` {}", plugin.first, why));
+    // Several ends of a job may name one plugin.
+    if (std::ranges::count(findings, finding.message, &Finding::message) == 0) findings.push_back(finding);
     return std::nullopt;
   };
   const Result<std::vector<PluginConnector>>& offered = plugins.at(plugin);

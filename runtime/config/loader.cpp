@@ -68,8 +68,8 @@ void agree_on_topics(std::vector<ConnectorConfig>& connectors) {
   }
 }
 
-Result<DaemonConfig> load_daemon_config(const std::filesystem::path& file, const Environment& environment) {
-  DaemonReading reading = read_daemon(file, environment);
+Result<DaemonConfig> load_daemon_config(const std::filesystem::path& file, const Environment& environment, const FurtherJobs& further) {
+  DaemonReading reading = read_daemon(file, environment, further);
   if (!has_errors(reading.findings)) return std::move(reading.config);
   return fail(reading.was_read ? Errc::kInvalid : Errc::kUnreadable, joined(reading.findings));
 }
@@ -96,7 +96,8 @@ ConnectorSet load_connectors(const DaemonConfig& daemon, const Environment& envi
       out.rejected.push_back({.key = reading.key,
                               .file = reading.file,
                               .message = joined(errors),
-                              .first_error = errors.empty() ? "" : errors.front().message});
+                              .first_error = errors.empty() ? "" : errors.front().message,
+                              .job = reading.job});
     }
   }
   std::ranges::sort(out.connectors, {}, &ConnectorConfig::key);
@@ -109,9 +110,10 @@ bool CheckReport::ok() const {
 }
 
 CheckReport check(const std::filesystem::path& file, const Environment& environment,
-                  const std::function<SchemaSource(const DaemonConfig&)>& make_schemas, const ConnectorCheck& check_connector) {
+                  const std::function<SchemaSource(const DaemonConfig&)>& make_schemas, const ConnectorCheck& check_connector,
+                  const FurtherJobs& further_jobs) {
   CheckReport out;
-  DaemonReading daemon = read_daemon(file, environment);
+  DaemonReading daemon = read_daemon(file, environment, further_jobs);
   out.findings = std::move(daemon.findings);
   if (!daemon.was_read) return out;
   const std::vector<ConnectorReading> readings = read_connectors(daemon.config, environment, make_schemas(daemon.config), out.findings);

@@ -65,6 +65,7 @@ struct RejectedConnector {
   std::string file;           // absolute path; or "environment variable X" where no file is at fault
   std::string message;        // every error of this definition, one a line, each with its place
   std::string first_error{};  // without its place; only load_connectors() sets it
+  std::string job{};          // its name, if the file is a job file
 };
 
 // A file that remembers a job file. See jobs/history.hpp.
@@ -81,9 +82,13 @@ struct ConnectorSet {
   JobRecords job_records{};  // to store before these connectors run
 };
 
+// The job files or directories after the first one. See jobs/job_set.hpp.
+using FurtherJobs = std::vector<std::filesystem::path>;
+
 // Reads `file` and the SLUICE__ variables that do not name a connector. The error's message has every finding, one a line.
 // A relative path in the file is relative to the file's folder; all paths of the result are absolute.
-[[nodiscard]] Result<DaemonConfig> load_daemon_config(const std::filesystem::path& file, const Environment& environment);
+[[nodiscard]] Result<DaemonConfig> load_daemon_config(const std::filesystem::path& file, const Environment& environment,
+                                                      const FurtherJobs& further = {});
 
 // Reads <connectors_dir>/*.toml (hidden files are skipped) and the SLUICE__CONNECTORS__ variables. Never fails as a whole: a folder that
 // cannot be read is one rejected entry. A missing folder is an empty set. `only_files`, unless it is empty, limits the result to those
@@ -108,6 +113,6 @@ using ConnectorCheck = std::function<std::vector<Finding>(const ConnectorConfig&
 // files from being checked. `make_schemas` gets what could be read of the daemon's configuration (its plugin search path).
 [[nodiscard]] CheckReport check(const std::filesystem::path& file, const Environment& environment,
                                 const std::function<SchemaSource(const DaemonConfig&)>& make_schemas,
-                                const ConnectorCheck& check_connector = {});
+                                const ConnectorCheck& check_connector = {}, const FurtherJobs& further = {});
 
 }  // namespace sluice::config

@@ -19,6 +19,7 @@
 #include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/jobs/job_readings.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/jobs/safeguards.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
@@ -100,6 +101,16 @@ std::vector<std::filesystem::path> connector_files(const std::filesystem::path& 
     out.resize(kConnectorFilesMax);
   }
   return out;
+}
+
+std::vector<std::filesystem::path> files_of_daemon(const DaemonConfig& daemon, std::vector<Finding>& findings) {
+  if (runs_one_job_file(daemon)) return {daemon.file};
+  if (!runs_job_set(daemon)) return connector_files(daemon.connectors_dir, findings);
+  for (const std::filesystem::path& path : daemon.job_paths) {
+    // Reports an unreadable directory and misnamed files.
+    if (!path.has_filename()) (void)connector_files(path, findings);
+  }
+  return job_set_files(daemon.job_paths);
 }
 
 ConnectorReading open_file(const std::filesystem::path& path) {
@@ -259,7 +270,7 @@ class ConnectorReader {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
     settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
     config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, secrets_.values), expansion_,
-                     reading_.is_of_job};
+                     reading_.job,  reading_.job_data_dir};
     config.referenced_files = referenced_files(config, secret_files, allowed_);
   }
 
@@ -431,9 +442,8 @@ ConnectorReading reading_of_stray_variable(const EnvironmentVariable& variable, 
 std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment, const SchemaSource& schemas,
                                               std::vector<Finding>& folder_findings, const std::set<std::string>& only_files) {
   std::vector<ConnectorReading> out;
-  for (const auto& file : runs_one_job_file(daemon) ? std::vector{daemon.file} : connector_files(daemon.connectors_dir, folder_findings))
-    out.push_back(open_file(file));
-  KnownPlugins plugins = expand_job_files(out, daemon, schemas, only_files);
+  for (const auto& file : files_of_daemon(daemon, folder_findings)) out.push_back(open_file(file));
+  KnownPlugins plugins = expand_job_files(out, daemon, environment, schemas, only_files);
   reject_doubles(out);
   std::vector<std::string> keys;
   for (const ConnectorReading& reading : out) keys.push_back(reading.key);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <filesystem>
+#include <optional>
 
 #include <fmt/format.h>
 
@@ -10,6 +12,7 @@
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/backend_schema.hpp"
@@ -77,24 +80,44 @@ void trim_api_keys(Tree& tree) {
   }
 }
 
-DaemonReading read_daemon_file(const std::filesystem::path& file, const Environment& environment, bool for_client) {
-  DaemonReading out;
-  const std::filesystem::path absolute = std::filesystem::absolute(file).lexically_normal();
+// Absolute and without repetitions. A directory ends in a slash. Empty unless the arguments name a job set.
+std::vector<std::filesystem::path> job_paths_of(const std::filesystem::path& file, FurtherJobs given) {
+  std::error_code ignored;
+  if (given.empty() && !std::filesystem::is_directory(file, ignored)) return {};
+  given.insert(given.begin(), file);
+  std::vector<std::filesystem::path> paths;
+  for (const std::filesystem::path& each : given) {
+    const auto path = std::filesystem::absolute(std::filesystem::is_directory(each, ignored) ? each / "" : each).lexically_normal();
+    if (std::ranges::count(paths, path) == 0) paths.push_back(path);
+  }
+  return paths;
+}
+
+std::optional<Tree> parse_daemon_file(const std::filesystem::path& file, DaemonReading& out) {
   Origin origin;
-  origin.file = absolute.string();
-  const auto contents = files::read(absolute);
+  origin.file = out.config.file.string();
+  const auto contents = files::read(out.config.file);
   if (!contents) {
     const std::string jobs = contents.error().is(sluice::Errc::kNotFound) ? suggest_job_files(file) : "";
     out.findings.push_back(error_at(origin, fmt::format("cannot be read: {}{}", contents.error().message(), jobs)));
-    out.config.file = absolute;
-    return out;
+    return std::nullopt;
   }
-  auto parsed = parse_toml(*contents, absolute.string());
-  if (!parsed) {
-    out.findings.push_back(std::move(parsed).error());
-    out.config.file = absolute;
-    return out;
-  }
+  auto parsed = parse_toml(*contents, origin.file);
+  if (parsed) return *std::move(parsed);
+  out.findings.push_back(std::move(parsed).error());
+  return std::nullopt;
+}
+
+DaemonReading read_daemon_file(std::filesystem::path file, const FurtherJobs& further, const Environment& environment, bool for_client) {
+  DaemonReading out;
+  if (std::error_code ignored; further.empty() && std::filesystem::exists(file / "sluice.toml", ignored)) file /= "sluice.toml";
+  const std::vector<std::filesystem::path> job_paths = job_paths_of(file, further);
+  const bool is_set = !job_paths.empty();
+  const std::filesystem::path absolute = is_set ? job_paths.front().parent_path() / "" : std::filesystem::absolute(file).lexically_normal();
+  out.config.file = absolute;
+  auto parsed = is_set ? daemon_of_job_set(job_paths, absolute.parent_path(), out.findings) : parse_daemon_file(file, out);
+  if (!parsed) return out;
+  if (for_client) out.findings.clear();  // a new file that disagrees with the others must not hide the running daemon
   const bool is_job = is_job_file(*parsed);
   Tree tree = is_job ? daemon_of_job(*parsed, out.findings) : *std::move(parsed);
   out.was_read = true;
@@ -110,10 +133,12 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   fill_defaults(tree, daemon_schema());
   out.config = bind_daemon(tree, absolute);
   if (is_job) out.config.connectors_dir = absolute;
+  if (is_set) out.config.connectors_dir = absolute.parent_path();
+  out.config.job_paths = job_paths;
   out.config.defaults = std::move(defaults);
   for (const auto& [path, setting] : settings) out.config.settings[path] = setting.value;
   // A job that names the default address insists on it. See accepts_any_port().
-  if (is_job && names_address) out.config.settings["http.address"] = out.config.http.address;
+  if ((is_job || is_set) && names_address) out.config.settings["http.address"] = out.config.http.address;
   if (!for_client) check_http(out.config, *tree.find("http"), out.findings);
   check_socket(out.config, tree, out.findings);
   if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);
@@ -134,12 +159,12 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
 
 }  // namespace
 
-DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment) {
-  return read_daemon_file(file, environment, /*for_client=*/false);
+DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment, const FurtherJobs& further) {
+  return read_daemon_file(file, further, environment, /*for_client=*/false);
 }
 
-Result<DaemonConfig> load_client_config(const std::filesystem::path& file, const Environment& environment) {
-  DaemonReading reading = read_daemon_file(file, environment, /*for_client=*/true);
+Result<DaemonConfig> load_client_config(const std::filesystem::path& file, const Environment& environment, const FurtherJobs& further) {
+  DaemonReading reading = read_daemon_file(file, further, environment, /*for_client=*/true);
   if (!has_errors(reading.findings)) return std::move(reading.config);
   return fail(reading.was_read ? Errc::kInvalid : Errc::kUnreadable, joined(reading.findings));
 }

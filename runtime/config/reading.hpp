@@ -16,7 +16,7 @@ struct DaemonReading {
   bool was_read = false;  // false: the file could not be read or is not TOML
   std::vector<Finding> findings;
 };
-[[nodiscard]] DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment);
+[[nodiscard]] DaemonReading read_daemon(const std::filesystem::path& file, const Environment& environment, const FurtherJobs& further = {});
 
 struct ConnectorReading {
   std::string key;
@@ -25,7 +25,8 @@ struct ConnectorReading {
   std::optional<ConnectorConfig> config;  // present if there are no errors among the findings
   std::vector<Finding> findings;
   std::string text{};  // of the file
-  bool is_of_job = false;
+  std::string job{};   // these two as in LoadedForms
+  std::string job_data_dir{};
   JobRecords job_records{};
   bool lacks_access = false;  // the allow-list refused a setting, or a reference could not be read
 };

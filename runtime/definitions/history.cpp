@@ -21,6 +21,7 @@ constexpr int kEncryptedHistoryFormat = 2;
 constexpr std::size_t kVersionsMax = 10;
 constexpr std::size_t kHistoryBytesMax = 250U << 10;
 constexpr std::string_view kNoteComment = "# note: ";
+constexpr std::string_view kJobComment = "# job: ";  // in the first line, or after the note
 
 // Part of the stored format, because it is authenticated.
 std::string purpose_of(const Version& version) {
@@ -41,6 +42,16 @@ std::string with_note(const std::string& toml, std::string_view note) {
 std::string note_of(const Version& decrypted) {
   const std::string_view line = std::string_view(decrypted.toml).substr(0, decrypted.toml.find('\n'));
   return line.starts_with(kNoteComment) ? base64_decode(line.substr(kNoteComment.size())).value_or("") : "";
+}
+
+std::string with_job(const std::string& toml, std::string_view job) {
+  return job.empty() ? toml : fmt::format("{}{}\n{}", kJobComment, job, toml);
+}
+
+std::string job_of(const Version& decrypted) {
+  std::string_view text = decrypted.toml;
+  if (text.starts_with(kNoteComment)) text.remove_prefix(text.find('\n') + 1);
+  return text.starts_with(kJobComment) ? std::string(text.substr(0, text.find('\n')).substr(kJobComment.size())) : "";
 }
 
 Result<History> decode_history(const std::string& key, const store::StoredDefinition& stored) {

@@ -27,6 +27,9 @@ struct Version {
 // release encrypts, copies and otherwise ignores it. An empty note is none.
 [[nodiscard]] std::string with_note(const std::string& toml, std::string_view note);
 [[nodiscard]] std::string note_of(const Version& decrypted);
+// The name of the connector's job is such a comment too. Each version inherits it from the one before.
+[[nodiscard]] std::string with_job(const std::string& toml, std::string_view job);
+[[nodiscard]] std::string job_of(const Version& decrypted);
 
 struct History {
   std::uint64_t revision = 0;  // in the store, when it was read

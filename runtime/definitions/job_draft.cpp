@@ -53,8 +53,9 @@ void mask_job_end(json::object& written, const Document& connector, const config
 
 std::string masked_job_toml(json::object file, const JobDraft& job, const config::SchemaSource& schemas) {
   for (const JobDraft::End& end : job.ends) {
-    const bool is_named_sink = config::object_at(file, "sinks").contains(end.name);
-    mask_job_end((is_named_sink ? file.at("sinks").at(end.name) : file.at(end.name)).as_object(), end.document, schemas);
+    const std::string group = end.document.text("type") + "s";
+    const bool is_named = config::object_at(file, group).contains(end.name);
+    mask_job_end((is_named ? file.at(group).at(end.name) : file.at(end.name)).as_object(), end.document, schemas);
   }
   if (json::value* steps = file.if_contains("transforms")) {
     Document only_steps;

@@ -3,12 +3,16 @@
 
 #include <filesystem>
 
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/referenced_files.hpp"
 
 namespace sluice::definitions {
 
 FileVersions configuration_files(const config::DaemonConfig& daemon) {
-  FileVersions out{{daemon.file.string(), config::file_version(daemon.file)}};
+  FileVersions out;
+  for (const std::filesystem::path& file : config::job_set_files(daemon.job_paths)) out[file.string()] = config::file_version(file);
+  if (config::runs_job_set(daemon)) return out;
+  out[daemon.file.string()] = config::file_version(daemon.file);
   std::error_code error;
   for (std::filesystem::directory_iterator entry(daemon.connectors_dir, error), end; !error && entry != end; entry.increment(error)) {
     const std::filesystem::path& path = entry->path();

@@ -24,6 +24,7 @@ struct Entry {
   std::string job_part{};   // if that is a job file: this connector as JSON, not masked
   std::string rejected{};   // why the latest version is not in use
   std::string note{};       // of the latest version, not masked; see note_of()
+  std::string job{};        // the name of the connector's job, if it has one
 };
 
 // Two configurations of the same connector.

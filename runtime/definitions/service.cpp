@@ -60,10 +60,12 @@ Result<void> undo_creation(store::DefinitionStore& store, const std::string& key
   return write_history(store, {}, key, {.revision = history.revision});
 }
 
-Result<void> write_new_connectors(store::DefinitionStore& store, const config::SecretKeys& keys, std::span<const Document> documents) {
+Result<void> write_new_connectors(store::DefinitionStore& store, const config::SecretKeys& keys, const std::string& job,
+                                  std::span<const Document> documents) {
   const TimestampUs now = system_clock().wall();
   for (std::size_t i = 0; i < documents.size(); ++i) {
-    auto written = write_history(store, keys, documents[i].text("key"), {.versions = {Version{1, now, 0, to_toml(documents[i].values)}}});
+    auto written = write_history(store, keys, documents[i].text("key"),
+                                 {.versions = {Version{1, now, 0, with_job(to_toml(documents[i].values), job)}}});
     if (written) continue;
     // A write that timed out may have taken effect.
     std::vector<std::string> left;
@@ -199,7 +201,7 @@ Result<Applied> Service::apply(Document document, const WriteOptions& write) {
   return add_version(std::move(document), std::move(history), write, 0);
 }
 
-Result<std::vector<std::string>> Service::create_all(const std::vector<Document>& documents) {
+Result<std::vector<std::string>> Service::create_all(const std::string& job, const std::vector<Document>& documents) {
   const std::lock_guard lock(write_mutex_);
   const WriteOptions trial{.dry_run = true, .create_only = true};
   std::set<std::string> keys;
@@ -210,7 +212,7 @@ Result<std::vector<std::string>> Service::create_all(const std::vector<Document>
     keys.insert(applied.key);
     warnings.insert(applied.warnings.begin(), applied.warnings.end());
   }
-  const Result<void> written = write_new_connectors(options_.store, loaded()->daemon.secret_keys, documents);
+  const Result<void> written = write_new_connectors(options_.store, loaded()->daemon.secret_keys, job, documents);
   const pipeline::ReloadReport report = options_.loader.apply_stored();
   if (!written) return fail(written.error());
   warnings.insert(report.warnings.begin(), report.warnings.end());
@@ -267,8 +269,9 @@ Result<Applied> Service::add_version(Document document, History history, const W
   if (!unchanged) {
     applied.action = history.versions.empty() ? "created" : "updated";
     history.managed_by = write.writer;
+    const std::string job = history.versions.empty() ? "" : job_of(history.versions.front());
     history.versions.insert(history.versions.begin(), Version{++applied.version, system_clock().wall(), rollback_of,
-                                                              with_note(to_toml(document.values), write.note)});
+                                                              with_note(with_job(to_toml(document.values), job), write.note)});
   }
   // An unchanged definition is written too. Its new revision makes every node load it again, which retries a failed load.
   return commit(std::move(applied), history, write);

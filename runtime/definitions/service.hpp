@@ -73,7 +73,7 @@ class Service {
 
   [[nodiscard]] Result<Applied> apply(Document document, const WriteOptions& write);
   // Validates all of these new connectors, and then stores them in order. If a write fails, it deletes the earlier ones. Returns warnings.
-  [[nodiscard]] Result<std::vector<std::string>> create_all(const std::vector<Document>& documents);
+  [[nodiscard]] Result<std::vector<std::string>> create_all(const std::string& job, const std::vector<Document>& documents);
   // Stores an earlier version, by default the previous one, as a new version.
   [[nodiscard]] Result<Applied> rollback(const std::string& key, std::optional<std::uint64_t> version, const WriteOptions& write);
   [[nodiscard]] Result<Applied> remove(const std::string& key, const WriteOptions& write);

@@ -72,6 +72,7 @@ Result<config::ConnectorConfig> StoredConnectors::load(const std::string& key, c
   SLUICE_TRY(const History decrypted, decrypt_history(daemon.secret_keys, key, history));
   const Version& active = decrypted.versions.front();
   connector.entry.note = note_of(active);
+  connector.entry.job = job_of(active);
   const std::string name = fmt::format("{}{} v{}", config::kStoredOrigin, key, active.number);
   SLUICE_TRY(Document document, require_document(boost::json::value(active.toml), name));
   if (amend_stored_definition != nullptr) amend_stored_definition(connector.entry.note, document.values);
@@ -132,13 +133,17 @@ Loaded StoredConnectors::describe(const pipeline::DesiredState& merged, const co
     Entry& entry = out.entries.try_emplace(settings.key, Entry{.file = settings.origin.file}).first->second;
     entry.streams = settings.streams;
     entry.file_text = settings.loaded.file_text;
-    if (settings.loaded.is_of_job) entry.job_part = settings.loaded.expansion;
+    if (!settings.loaded.job.empty()) {
+      entry.job = settings.loaded.job;
+      entry.job_part = settings.loaded.expansion;
+    }
     entry.rejected = connector.config_rejected;
     out.is_valid = out.is_valid && entry.rejected.empty();
     if (daemon.cluster && settings.node == config::kEveryNode) entry.running_key = config::key_on_node(settings.key, daemon.cluster->node);
   }
   for (const config::RejectedConnector& rejected : merged.rejected) {
-    if (rejected.file.ends_with(".toml")) out.entries.try_emplace(rejected.key, Entry{.file = rejected.file, .rejected = rejected.message});
+    if (rejected.file.ends_with(".toml"))
+      out.entries.try_emplace(rejected.key, Entry{.file = rejected.file, .rejected = rejected.message, .job = rejected.job});
   }
   for (auto& [key, entry] : out.entries) {
     if (entry.running_key.empty()) entry.running_key = key;

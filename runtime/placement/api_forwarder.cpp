@@ -10,6 +10,7 @@
 #include "runtime/api/http/health_json.hpp"
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/metrics/exposition.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/not_running.hpp"
 #include "runtime/placement/connector_health.hpp"
@@ -309,10 +310,12 @@ Result<http::Response> ApiForwarder::list_nodes(const std::string& route, const 
 Result<http::Response> ApiForwarder::list_connectors(const std::string& route, const http::Request& request) {
   const Overview current = overview();
   std::map<std::string, json::object> rows;
+  json::object jobs;
   for (const auto& [node, response] : ask_all(reachable_nodes(current, self_), route, request)) {
     if (response.status != 200 && node == self_) return response;
     const json::object body = body_of(response);
     if (!body.contains("connectors")) continue;
+    config::merge_patch(jobs, config::object_at(body, "job_of"));
     for (const json::value& row : body.at("connectors").as_array()) {
       const std::string key(row.at("key").as_string());
       if (shared_sinks_) {
@@ -348,8 +351,10 @@ Result<http::Response> ApiForwarder::list_connectors(const std::string& route, c
     row["managed_by"] = assignment.definition.is_stored() ? json::value() : json::value("file");
     row["unavailable"] = why.reason;
     row["lag_known"] = lag_known;
+    if (jobs.contains(key)) row["job"] = jobs.at(key);
   }
   json::object out;
+  if (!jobs.empty()) out["job_of"] = jobs;
   json::array& list = out["connectors"].emplace_array();
   for (auto& [key, row] : rows) list.push_back(std::move(row));
   return http::json_response(out);

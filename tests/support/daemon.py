@@ -174,7 +174,7 @@ class Daemon:
     def port(self, listener: str = "http") -> int:
         """0 until the daemon listens."""
         try:
-            return int(self.read(f"data/{listener}.port"))
+            return int((self.data / f"{listener}.port").read_text())
         except (FileNotFoundError, ValueError):
             return 0
 

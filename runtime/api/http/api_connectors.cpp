@@ -34,7 +34,7 @@ const definitions::Entry* entry_of(const definitions::Loaded& loaded, const std:
   return found == loaded.entries.end() ? nullptr : &found->second;
 }
 
-// Adds `topics` and `managed_by`. `topics` starts as those that a source has routed records to.
+// Adds `topics`, `managed_by` and `job`. `topics` starts as those that a source has routed records to.
 json::object with_definition(json::object row, const pipeline::ConnectorStatus& status, const definitions::Loaded& loaded,
                              std::set<client::TopicName> topics) {
   for (const pipeline::PartitionStatus& partition : status.partitions) topics.insert(partition.topic);
@@ -42,6 +42,7 @@ json::object with_definition(json::object row, const pipeline::ConnectorStatus& 
   row["managed_by"] = nullptr;
   if (const definitions::Entry* entry = entry_of(loaded, status.key)) {
     row["managed_by"] = definitions::to_string(entry->managed_by);
+    if (!entry->job.empty()) row["job"] = entry->job;
     for (const config::StreamConfig& stream : entry->streams) {
       if (!pipeline::is_pattern(stream)) topics.insert(stream.name);
     }
@@ -69,6 +70,11 @@ Result<Response> list_connectors(Api& api, const Request& /*request*/) {
   for (const auto& status : connectors)
     rows.push_back(with_definition(connector_summary_json(status), status, *loaded, routed[status.key]));
   out["connectors"] = std::move(rows);
+  json::object jobs;
+  for (const auto& [key, entry] : loaded->entries) {
+    if (!entry.job.empty()) jobs[entry.running_key] = entry.job;
+  }
+  if (!jobs.empty()) out["job_of"] = std::move(jobs);
   return json_response(out);
 }
 

@@ -49,7 +49,7 @@ Result<Response> create_job(Api& api, const Request& request) {
   documents.reserve(job.ends.size());
   // The source is last, so that a crash in between leaves only idle sinks.
   for (const auto& end : job.ends | std::views::reverse) documents.push_back(end.document);
-  SLUICE_TRY(const auto warnings, api.definition_service.create_all(documents));
+  SLUICE_TRY(const auto warnings, api.definition_service.create_all(job.name, documents));
   json::object out = job_json(job);
   out["warnings"] = json::value_from(warnings);
   return json_response(out, 201);
@@ -66,7 +66,8 @@ Result<Response> test_job_end(Api& api, const Request& request) {
   SLUICE_TRY(const auto name, string_field(body, "end"));
   SLUICE_TRY(const auto job, requested_job(api, body));
   const auto end = std::ranges::find(job.ends, name.value_or(""), &definitions::JobDraft::End::name);
-  if (end == job.ends.end()) return fail(Errc::kBadRequest, "'end' must be source, sink, or the NAME of one of the job's [sinks.NAME]");
+  if (end == job.ends.end())
+    return fail(Errc::kBadRequest, "'end' must be source, sink, or the NAME of one of the job's [sources.NAME] or [sinks.NAME]");
   return job_probe_response(job, definitions::test_connection({api.definition_service, api.plugins, *end, request.stop}));
 }
 

@@ -12,6 +12,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/help.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
+#include "runtime/app/commands/online/job_names.hpp"
 #include "runtime/app/module.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/printable.hpp"
@@ -109,7 +110,11 @@ void add_json_option(CLI::App& command, CommandLine& line) {
 }
 
 CLI::Option* add_config_option(CLI::App& command, std::filesystem::path& file, const std::string& help) {
-  command.preparse_callback([&file](std::size_t) { file = config::default_config_file(); });
+  command.parse_complete_callback([&command, &file] {
+    // Every other way to name the daemon excludes --config.
+    const auto others = command.get_option("--config")->get_excludes();
+    if (command.count("--config") == 0 && std::ranges::all_of(others, &CLI::Option::empty)) file = config::default_config_file();
+  });
   return command.add_option("--config", file, help)->capture_default_str();
 }
 
@@ -159,12 +164,14 @@ int run_command_line(int argc, char** argv) {
   add_module_commands(app, line);
   add_command(app, line, "version", "Print the version", show_version);
   add_complete_command(app, line);
+  describe_job_arguments(app);
   use_decimal_integers(app);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& e) {
     return app.exit(e) == 0 ? static_cast<int>(ExitCode::kOk) : static_cast<int>(ExitCode::kUsage);  // prints help or the fault
   }
+  accept_job_name(app, line);
   return static_cast<int>(run_chosen(line));
 }
 

@@ -46,7 +46,7 @@ CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& na
 CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
                              std::function<Result<ExitCode>(const Console&)> run);
 
-// --config, for a command that cannot work without the file. The default is config::default_config_file().
+// --config, for a command that cannot work without the file. Without it or FILE, the default is config::default_config_file().
 CLI::Option* add_config_option(CLI::App& command, std::filesystem::path& file, const std::string& help = kConfigHelp);
 
 // --json, on every command.

@@ -6,13 +6,12 @@
 #include "core/client/leader_client.hpp"
 #include "runtime/app/daemon/backend_choice.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
+#include "runtime/app/daemon/node_options.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
-#include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/app/module.hpp"
-#include "runtime/base/cpu_count.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/placement/cluster/coordinator.hpp"
-#include "runtime/placement/cluster/options.hpp"
 #include "runtime/placement/cluster/upgrade_route.hpp"
 #include "runtime/store/native/native_store.hpp"
 
@@ -26,19 +25,11 @@ class EmbeddedBackend final : public Backend {
   Result<Opened> open() override {
     if (config_.kafka_api) SLUICE_CHECK(backup::check_offset_gaps_complete(storage::posix_storage(), config_.data_dir));
     const ProgressLines lines(hooks_.progress, log_);
-    SLUICE_TRY(node_, node::Node::open({.data_dir = config_.data_dir.string(),
-                                        .runtime_dir = config_.runtime_dir.empty() ? default_runtime_dir() : config_.runtime_dir.string(),
-                                        .verify_sealed = config_.recovery.verify_sealed,
-                                        .shards = config_.shards != 0 ? config_.shards : usable_cpus(),
-                                        .on_locked = hooks_.on_locked,
-                                        .progress = hooks_.progress,
-                                        .on_fatal = hooks_.on_fatal,
-                                        .on_warning = [this](const Error& error) { log_.warn("{}", error.to_string()); },
-                                        .on_damage = [this](const Error& error) { log_damage(error, log_); },
-                                        .on_notice = [this](const Error& error) { log_.warn("{}", error.to_string()); },
-                                        .scrub_bytes_per_second = config_.recovery.scrub_bytes_per_second,
-                                        .scrub_interval = config_.recovery.scrub_interval,
-                                        .cluster = placement::cluster::options_of(config_)}));
+    node::NodeOptions options = node_options_of(config_);
+    options.on_locked = hooks_.on_locked;
+    options.progress = hooks_.progress;
+    options.on_fatal = hooks_.on_fatal;
+    SLUICE_TRY(node_, node::Node::open(std::move(options)));
     log_recovery(node_->recovery(), log_);
     leader_client_.emplace(*node_);
     client_.emplace(*node_);
@@ -72,6 +63,8 @@ class EmbeddedBackend final : public Backend {
 Result<std::unique_ptr<Backend>> choose_backend(const config::DaemonConfig& config, const RunOptions& options, BackendHooks hooks) {
   if (options.until_drained && config.cluster) return fail(Errc::kInvalidArgument, "--until-drained cannot be used on a cluster member");
   if (options.until_drained && config.kafka) return fail(Errc::kInvalidArgument, "--until-drained cannot be used on the Kafka back end");
+  if (config::runs_job_set(config) && (config.cluster || config.kafka || config.kafka_api))
+    return fail(Errc::kInvalidArgument, "several jobs need a sluice.toml to use a cluster, the Kafka back end or the Kafka listener");
   SLUICE_CHECK(check_backend_choice(config));
   for (const Module& each : modules()) {
     if (auto backend = each.make_backend != nullptr ? each.make_backend(config, hooks) : nullptr) return backend;

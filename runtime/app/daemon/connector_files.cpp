@@ -11,6 +11,8 @@
 #include "runtime/base/logging.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/jobs/history.hpp"
+#include "runtime/config/jobs/job_set.hpp"
+#include "runtime/config/jobs/left_data.hpp"
 
 namespace sluice::app {
 namespace {
@@ -44,7 +46,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
   Loaded loaded{.versions = definitions::configuration_files(daemon_)};
   config::DaemonConfig daemon = daemon_;
   if (!first_load_) {
-    if (const auto reread = config::load_daemon_config(daemon.file, environment_)) {
+    if (const auto reread = config::reload_daemon_config(daemon, environment_)) {
       daemon.defaults = reread->defaults;
       daemon.definitions.allowed = reread->definitions.allowed;
       loaded.settings_needing_restart = changed_start_settings(daemon, *reread);
@@ -68,6 +70,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
     set = config::load_connectors(daemon, environment_, schemas_);
   }
   for (const config::Finding& warning : set.warnings) loaded.warnings.push_back(config::to_string(warning));
+  if (!dry_run) open_logs_(set);
   if (!dry_run) remember_jobs(set);
   loaded.desired = accept(std::move(set), previous_);
   loaded.daemon = daemon;
@@ -101,6 +104,7 @@ pipeline::DesiredState ConnectorFiles::accept(config::ConnectorSet set, const pi
 pipeline::DesiredState ConnectorFiles::load_again(const std::set<std::string>& files) {
   if (files.empty()) return previous_;
   config::ConnectorSet set = config::load_connectors(daemon_, environment_, schemas_, files);
+  open_logs_(set);
   remember_jobs(set);
   // A file that has disappeared, or has taken the key of another connector, keeps its state until the next load().
   std::erase_if(set.rejected, [&](const config::RejectedConnector& rejected) { return !files.contains(rejected.file); });
@@ -130,8 +134,12 @@ pipeline::DesiredState ConnectorFiles::replace(const config::ConnectorConfig& co
 }
 
 Result<void> require_valid_job_file(const config::DaemonConfig& daemon) {
-  if (!config::runs_one_job_file(daemon)) return {};
+  if (!config::runs_one_job_file(daemon) && !config::runs_job_set(daemon)) return {};
   const auto set = config::load_connectors(daemon, config::process_environment(), schemas_of(make_plugin_catalog(daemon, {})));
+  for (const config::ConnectorConfig& connector : set.connectors) {
+    const std::string data_dir = config::runs_job_set(daemon) ? connector.loaded.job_data_dir : daemon.data_dir.string();
+    SLUICE_CHECK(config::refuse_job_of_other_daemon(connector.origin.file, data_dir));
+  }
   if (!set.connectors.empty() || set.rejected.empty() || config::is_plugin_timeout(set.rejected.front().message)) return {};
   return fail(config::Errc::kInvalid, set.rejected.front().message);
 }

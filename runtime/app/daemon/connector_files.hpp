@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <set>
 #include <string>
 #include <utility>
@@ -24,8 +25,14 @@ class ConnectorFiles {
     std::vector<std::string> settings_needing_restart{};
   };
 
-  ConnectorFiles(config::DaemonConfig daemon, config::SchemaSource schemas, definitions::UpgradeCheck check_upgrade)
-      : daemon_(std::move(daemon)), schemas_(std::move(schemas)), check_upgrade_(std::move(check_upgrade)) {}
+  // Opens the data directories of loaded jobs, and rejects each job for which that fails.
+  using OpenLogs = std::function<void(config::ConnectorSet&)>;
+
+  ConnectorFiles(config::DaemonConfig daemon, config::SchemaSource schemas, definitions::UpgradeCheck check_upgrade, OpenLogs open_logs)
+      : daemon_(std::move(daemon)),
+        schemas_(std::move(schemas)),
+        check_upgrade_(std::move(check_upgrade)),
+        open_logs_(std::move(open_logs)) {}
 
   // A dry run remembers nothing.
   [[nodiscard]] Loaded load(bool dry_run);
@@ -40,12 +47,13 @@ class ConnectorFiles {
   config::DaemonConfig daemon_;
   config::SchemaSource schemas_;
   definitions::UpgradeCheck check_upgrade_;
+  OpenLogs open_logs_;
   config::Environment environment_ = config::process_environment();
   pipeline::DesiredState previous_;
   bool first_load_ = true;
 };
 
-// A daemon that runs a single job file has nothing to do if that job is invalid. Any other configuration passes.
+// A daemon that runs job files has nothing to do if all are invalid, and must not take over another daemon's. A sluice.toml passes.
 [[nodiscard]] Result<void> require_valid_job_file(const config::DaemonConfig& daemon);
 
 }  // namespace sluice::app

@@ -2,11 +2,13 @@
 #include "runtime/app/daemon/credential_reloader.hpp"
 
 #include <pthread.h>
+#include <algorithm>
 
 #include <utility>
 
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/loader.hpp"
 
@@ -54,11 +56,13 @@ CredentialReloader::Report CredentialReloader::reload(bool dry_run) {
 }
 
 CredentialReloader::Report CredentialReloader::reload_locked(bool dry_run) {
-  const auto next = config::load_daemon_config(running_.file, config::process_environment());
+  const auto next = config::reload_daemon_config(running_, config::process_environment());
   if (!next) {
     if (current_.keys || current_.certificate)
       return {.error = "the previous API keys and certificate stay in use: " + next.error().message()};
-    const bool wants_keys = files::read(running_.file).value_or("").contains("api_key");
+    const bool wants_keys =
+        std::ranges::any_of(config::runs_job_set(running_) ? config::job_set_files(running_.job_paths) : std::vector{running_.file},
+                            [](const auto& file) { return files::read(file).value_or("").contains("api_key"); });
     return {.error = wants_keys ? "the API still requires no key: " + next.error().message() : ""};
   }
   Report report;

@@ -37,6 +37,7 @@
 #include "runtime/app/daemon/foreign_listener.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
+#include "runtime/app/daemon/job_set_backend.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/services.hpp"
@@ -49,6 +50,7 @@
 #include "runtime/base/logging.hpp"
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/definitions/provider.hpp"
@@ -119,7 +121,7 @@ class Daemon {
       : config_(std::move(config)), options_(std::move(options)), notify_socket_(std::move(notify_socket)), departure_(departure) {}
 
   Result<void> start() {
-    SLUICE_TRY(backend_, choose_backend(config_, options_, backend_hooks()));
+    SLUICE_CHECK(make_backend());
     departure_.watch_start([this] {
       published_.remove();
       if (options_.until_drained) leave(ExitCode::kFailure, false);  // the job is incomplete
@@ -146,7 +148,8 @@ class Daemon {
                                                                              .sources_wait = options_.observer != nullptr,
                                                                              .input_has_ended = &input_has_ended_,
                                                                              .secret_keys = config_.secret_keys,
-                                                                             .serves_kafka = config_.kafka_api.has_value()});
+                                                                             .serves_kafka = config_.kafka_api.has_value(),
+                                                                             .log_of = connector_logs()});
     services_.create({.config = config_,
                       .store = *store_,
                       .log = opened->log,
@@ -274,6 +277,20 @@ class Daemon {
     mismatches_->amend(status);
   }
 
+  Result<void> make_backend() {
+    SLUICE_TRY(backend_, choose_backend(config_, options_, backend_hooks()));
+    if (!config::runs_job_set(config_)) return {};
+    auto joined = std::make_unique<JobSetBackend>(config_, std::move(backend_), backend_hooks().on_fatal);
+    job_set_ = joined.get();
+    backend_ = std::move(joined);
+    return {};
+  }
+
+  [[nodiscard]] std::function<pipeline::ConnectorLog(const std::string&)> connector_logs() const {
+    if (job_set_ == nullptr) return {};
+    return std::bind_front(&JobSetBackend::log_of, job_set_);
+  }
+
   BackendHooks backend_hooks() {
     const auto show = [this](const Error& why) {
       http::Router router = starting_router();
@@ -346,6 +363,8 @@ class Daemon {
 
   Result<void> publish_listeners(const fs::path& socket) {
     if (!socket.empty()) published_.note(socket);
+    std::error_code ignored;
+    fs::remove(config_.data_dir / config::kJobSetFile, ignored);  // left by a crash
     for (const Module& each : modules()) {
       if (each.port_file != nullptr) SLUICE_CHECK(publish_port(each.port_file, 0));
     }
@@ -400,14 +419,17 @@ class Daemon {
   // Connectors come from files, the API and the provider.
   void make_connector_inputs() {
     upgrades_.emplace(config_, plugins_, *store_, *supervisor_);
-    reloader_ = std::make_unique<Reloader>(config_, Reloader::Options{.schemas = plugin_schemas(),
-                                                                      .upgrades = *upgrades_,
-                                                                      .store = store_->definitions,
-                                                                      .topics = store_->topics,
-                                                                      .shared_store = placer_->has_peers(),
-                                                                      .apply = [this](const pipeline::DesiredState& desired, bool dry_run) {
-                                                                        return apply(desired, dry_run);
-                                                                      }});
+    const auto open_logs = [this](config::ConnectorSet& set) {
+      if (job_set_ != nullptr) job_set_->open_jobs(set);
+    };
+    reloader_ = std::make_unique<Reloader>(
+        config_, Reloader::Options{.schemas = plugin_schemas(),
+                                   .upgrades = *upgrades_,
+                                   .store = store_->definitions,
+                                   .topics = store_->topics,
+                                   .shared_store = placer_->has_peers(),
+                                   .apply = [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); },
+                                   .open_logs = open_logs});
     definitions_ = std::make_unique<definitions::Service>(
         definitions::Service::Options{.store = store_->definitions,
                                       .loader = *reloader_,
@@ -429,6 +451,7 @@ class Daemon {
     if (!dry_run) services_.watch(desired);
     if (!dry_run) mismatches_->watch(desired);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
+    if (job_set_ != nullptr && !dry_run && !leaving_) job_set_->close_removed_jobs(desired, changes);
     return changes;
   }
 
@@ -467,6 +490,7 @@ class Daemon {
   Departure& departure_;
   std::shared_ptr<node::RecoveryProgress> progress_ = std::make_shared<node::RecoveryProgress>();
   std::unique_ptr<Backend> backend_;
+  JobSetBackend* job_set_ = nullptr;  // backend_, if it is one
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::atomic<bool> input_has_ended_ = false;
@@ -524,7 +548,7 @@ class Daemon {
 void run_daemon(const Console& console, const RunOptions& options) {
   NotifySocket notify_socket = NotifySocket::from_environment();
   Departure departure;
-  auto config = config::load_daemon_config(options.config, config::process_environment());
+  auto config = config::load_daemon_config(options.config, config::process_environment(), options.further_jobs);
   if (!config) leave(console.report(config.error()), true);
   logging::start(logging::parse_level(config->log.level).value_or(logging::Level::kInfo),
                  config->log.format == "json" ? logging::Format::kJson : logging::Format::kText);

@@ -3,6 +3,7 @@
 
 #include <filesystem>
 #include <memory>
+#include <vector>
 
 #include "runtime/app/console.hpp"
 
@@ -22,9 +23,10 @@ struct RunOptions {
   bool strict = false;
   bool fresh = false;
   double idle_seconds = 7;
-  bool idle_seconds_given = false;                   // sources that say when they have finished must then be idle too
-  JobObserver* observer = nullptr;                   // with one, every source waits for slow sinks
-  std::shared_ptr<plugin::PluginCatalog> plugins{};  // of a caller that has already inspected them
+  bool idle_seconds_given = false;                    // sources that say when they have finished must then be idle too
+  JobObserver* observer = nullptr;                    // with one, every source waits for slow sinks
+  std::shared_ptr<plugin::PluginCatalog> plugins{};   // of a caller that has already inspected them
+  std::vector<std::filesystem::path> further_jobs{};  // files or directories that run together with `config`
 };
 
 // `sluice run`: the daemon, until SIGTERM or SIGINT. Call it on the main thread before any other thread exists. Does not return: the

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace sluice::app {
 
@@ -12,17 +13,18 @@ namespace sluice::app {
 // on the path, as in a Kubernetes ConfigMap, and works on network file systems. Not thread-safe.
 class DirectoryWatch {
  public:
-  explicit DirectoryWatch(std::filesystem::path directory) : directory_(std::move(directory)), reported_(scan()), latest_(reported_) {}
+  explicit DirectoryWatch(std::vector<std::filesystem::path> paths) : paths_(std::move(paths)), reported_(scan()), latest_(reported_) {}
 
   // Returns true once per change, when two polls in a row have seen the same files. That skips files that are still being written.
   [[nodiscard]] bool poll();
 
  private:
-  using Listing = std::map<std::string, std::string>;  // file name → inode, size and change time
+  using Listing = std::map<std::string, std::string>;  // path → inode, size and change time
 
   [[nodiscard]] Listing scan() const;
+  [[nodiscard]] static Listing scan(const std::filesystem::path& directory);
 
-  std::filesystem::path directory_;
+  std::vector<std::filesystem::path> paths_;  // directories or job files
   Listing reported_;
   Listing latest_;
 };

@@ -12,6 +12,7 @@
 #include "runtime/app/daemon/credential_files.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/referenced_files.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -47,6 +48,7 @@ std::vector<FileDescriptor> hold_plugin_releases(const pipeline::DesiredState& d
 void log_reload(const pipeline::ReloadReport& report) {
   using enum pipeline::Change::Action;
   for (const std::string& warning : report.warnings) logging::Logger().warn("{}", warning);
+  std::map<std::string, std::string> first_with_error;  // all connectors of a job have its error
   for (const pipeline::Change& change : report.changes) {
     const logging::Logger log(config::is_connector_key(change.key) ? change.key : "");
     if (change.action == kRejected) {
@@ -54,7 +56,9 @@ void log_reload(const pipeline::ReloadReport& report) {
     } else if (change.action == kFailed) {
       log.error("connector {} could not be updated: {}", change.key, change.error);
     } else if (!change.error.empty()) {
-      log.error("connector {} keeps its previous configuration: {}", change.key, change.error);
+      const auto [first, is_new] = first_with_error.emplace(change.error, change.key);
+      log.error("connector {} keeps its previous configuration: {}", change.key,
+                is_new ? change.error : "see the error of " + first->second);
     } else if (change.plugin) {
       log.info("connector {} changed: plugin {} -> {}", change.key, change.plugin->previous_version, change.plugin->version);
     } else if (change.action != kUnchanged) {
@@ -69,13 +73,13 @@ Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
     : topics_(options.topics),
       upgrades_(options.upgrades),
       plugin_watch_(std::bind_front(&PluginUpgrades::file_stamps, &upgrades_)),
-      files_(daemon, watched(options.schemas), std::bind_front(&PluginUpgrades::rejections, &upgrades_)),
+      files_(daemon, watched(options.schemas), std::bind_front(&PluginUpgrades::rejections, &upgrades_), std::move(options.open_logs)),
       stored_(options.store, watched(options.schemas), std::bind_front(&PluginUpgrades::rejections, &upgrades_)),
       apply_(std::move(options.apply)),
       loaded_(std::make_shared<definitions::Loaded>(definitions::Loaded{daemon})),
       polls_store_(options.shared_store),
       watch_interval_(daemon.reload.interval) {
-  if (daemon.reload.watch) watch_.emplace(daemon.connectors_dir);
+  if (daemon.reload.watch) watch_.emplace(config::runs_job_set(daemon) ? daemon.job_paths : std::vector{daemon.connectors_dir});
   thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
 }
 

@@ -35,6 +35,7 @@ class Reloader final : public definitions::Loader {
     store::TopicAdmin& topics;
     bool shared_store;  // other daemons write to the store, so it is polled
     Apply apply;
+    ConnectorFiles::OpenLogs open_logs;
   };
 
   Reloader(const config::DaemonConfig& daemon, Options options);

@@ -9,7 +9,9 @@
 
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/jobs/database_rules.hpp"
+#include "runtime/config/jobs/event_plan.hpp"
 #include "runtime/config/jobs/planner.hpp"
+#include "runtime/config/jobs/several_sources.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -108,10 +110,12 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
   return member;
 }
 
-// Sinks name a table after its topic, so a source's only topic has the job's name.
+// Sinks name a table after its topic, so a source's only topic has the job's name, or its own in [sources.NAME].
 client::TopicName topic_of_job(const JobFile& job, const JobDeclaration& source) {
   const bool is_reserved = job.name == "kafka" || job.name == "dlq";
-  return {is_reserved ? job.name + "-job" : job.name, source.topics.empty() ? job.name : "records"};
+  const std::string stream = is_reserved ? job.name + "-job" : job.name;
+  if (job.ends.front().name != "source") return {stream, job.ends.front().name};
+  return {stream, source.topics.empty() ? job.name : "records"};
 }
 
 // Kafka's retention would also delete undelivered events.
@@ -129,16 +133,8 @@ void add_topic_options(Tree& source, Tree options, std::vector<Finding>& finding
   streams->front() = std::move(options);
 }
 
-}  // namespace
-
-std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon) {
-  std::set<WantedPlugin> wanted;
-  for (const JobFile::End& end : job.ends) wanted.insert(plugin_of_end(end.table, daemon));
-  return wanted;
-}
-
-std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
-                                      std::vector<Finding>& findings) {
+std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
+                                                  std::vector<Finding>& findings) {
   ExpandedJob out;
   JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon), .owns_stream = true};
   for (const JobFile::End& end : job.ends) {
@@ -159,6 +155,7 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
   }
   if (has_errors(findings)) return std::nullopt;
 
+  if (job.ends.front().name == "source") spec.source.unique_suffix.clear();
   spec.topic = topic_of_job(job, spec.source.declaration);
   // Retention does not wait in a routed topic that no sink reads.
   const bool reads_every_route =
@@ -180,10 +177,32 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
       written = json_to_tree(setting.value(), written);
     }
   }
-  out.fixed_settings = plan->fixed_settings;
-  out.source_settings = spec.source.settings;
-  out.holds_server_objects = !spec.source.declaration.unique_names.empty();
+  out.sources.push_back({plan->fixed_settings, spec.source.settings, !spec.source.declaration.unique_names.empty()});
   return has_errors(findings) ? std::nullopt : std::optional(std::move(out));
+}
+
+}  // namespace
+
+std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon) {
+  std::set<WantedPlugin> wanted;
+  for (const JobFile::End& end : job.ends) wanted.insert(plugin_of_end(end.table, daemon));
+  return wanted;
+}
+
+std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
+                                      std::vector<Finding>& findings) {
+  std::vector<ExpandedJob> parts;
+  for (const JobFile::End& source : job.ends) {
+    if (!source.is_source) break;
+    JobFile part = job;
+    std::erase_if(part.ends, [&](const JobFile::End& end) { return end.is_source && end.name != source.name; });
+    auto expanded = expand_with_one_source(part, daemon, plugins, findings);
+    if (!expanded) return std::nullopt;
+    parts.push_back(*std::move(expanded));
+  }
+  if (parts.size() == 1) return std::move(parts.front());
+  unify_event_rules(parts);
+  return join_sources(job, parts, findings);
 }
 
 }  // namespace sluice::config

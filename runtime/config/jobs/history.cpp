@@ -34,15 +34,38 @@ std::string recorded_text(const json::object& record, std::string_view key) {
 json::object record_of(const JobFile& job, const ExpandedJob& expanded) {
   json::object plugins;
   for (const JobFile::End& end : job.ends) plugins[end.name] = fs::path(string_at(end.table, "plugin")).stem().string();
-  json::object record{{"file", fs::path(job.origin.file).filename().string()}, {"holds_server_objects", expanded.holds_server_objects}};
+  json::object record{{"file", fs::path(job.origin.file).filename().string()}};
   record["plugins"] = std::move(plugins);
-  record["fixed_settings"] = expanded.fixed_settings;
+  json::object named;
+  for (std::size_t i = 0; i < expanded.sources.size(); ++i) {
+    json::object& source = job.ends[i].name == "source" ? record : named[job.ends[i].name].emplace_object();
+    source["holds_server_objects"] = expanded.sources[i].holds_server_objects;
+    source["fixed_settings"] = expanded.sources[i].fixed_settings;
+  }
+  if (!named.empty()) record["sources"] = std::move(named);
   if (!job.names_edition) record[kLacksEdition] = true;
   return record;
 }
 
-std::string recorded_source(const json::object& record) {
-  return recorded_text(object_at(record, "plugins"), "source");
+std::string recorded_plugin(const json::object& record, std::string_view end) {
+  return recorded_text(object_at(record, "plugins"), end);
+}
+
+// By name. The values of [source] are at the top of the record.
+std::map<std::string, json::object> recorded_sources(const json::object& record) {
+  std::map<std::string, json::object> sources;
+  if (!recorded_plugin(record, "source").empty()) sources["source"] = record;
+  const json::object named = object_at(record, "sources");
+  for (const auto& source : named) sources[source.key()] = object_at(named, source.key());
+  return sources;
+}
+
+bool shares_a_source(const json::object& before, const json::object& now) {
+  return std::ranges::any_of(recorded_sources(before), [&](const auto& old) {
+    return std::ranges::any_of(recorded_sources(now), [&](const auto& source) {
+      return recorded_plugin(before, old.first) == recorded_plugin(now, source.first);
+    });
+  });
 }
 
 bool file_remains(const JobFile& job, const json::object& record) {
@@ -61,8 +84,9 @@ void warn_of_server_objects(const JobFile& job, const std::string& name, const j
            json::serialize(object_at(before, "fixed_settings")))});
 }
 
-void review_source_edit(const JobFile& job, const ExpandedJob& expanded, const json::object& before, std::vector<Finding>& findings) {
-  const Origin& origin = job.ends.front().table.origin;
+void review_source_edit(const JobFile::End& source, const ExpandedSource& expanded, const json::object& before,
+                        std::vector<Finding>& findings) {
+  const Origin& origin = source.table.origin;
   for (const auto& old : object_at(before, "fixed_settings")) {
     const json::value* const value = expanded.fixed_settings.if_contains(old.key());
     if (value == nullptr || *value == old.value()) continue;
@@ -77,21 +101,35 @@ void review_source_edit(const JobFile& job, const ExpandedJob& expanded, const j
                changed, kept)});
     } else {
       findings.push_back(error_at(
-          origin, fmt::format("this edit would make the source start over; add {} to [source] to continue, or {} to confirm the change",
-                              kept, changed)));
+          origin, fmt::format("this edit would make the source start over; add {} to [{}] to continue, or {} to confirm the change", kept,
+                              source.name == "source" ? source.name : "sources." + source.name, changed)));
     }
   }
 }
 
-// A sink's name is part of its key, and a new key has no offsets.
-void review_sink_names(const JobFile& job, const json::object& before, const json::object& now, std::vector<Finding>& findings) {
+void review_sources(const JobFile& job, const ExpandedJob& expanded, const json::object& before, const json::object& now,
+                    std::vector<Finding>& findings) {
+  auto gone = recorded_sources(before);
+  for (std::size_t i = 0; i < expanded.sources.size(); ++i) {
+    const std::string& name = job.ends[i].name;
+    if (recorded_plugin(before, name) != recorded_plugin(now, name)) continue;
+    review_source_edit(job.ends[i], expanded.sources[i], gone[name], findings);
+    gone.erase(name);
+  }
+  if (has_errors(findings)) return;
+  for (const auto& [name, source] : gone) warn_of_server_objects(job, job.name, source, findings);
+}
+
+// An end's name is part of its key, and a new key has no position.
+void review_end_names(const JobFile& job, const json::object& record, const json::object& now, std::vector<Finding>& findings) {
+  const json::object before = object_at(record, "plugins");
   for (const auto& old : before) {
-    const auto is_renamed = [&](const auto& sink) { return !before.contains(sink.key()) && sink.value() == old.value(); };
+    const auto is_renamed = [&](const auto& end) { return !before.contains(end.key()) && end.value() == old.value(); };
     if (now.contains(old.key()) || std::ranges::none_of(now, is_renamed)) continue;
     findings.push_back(
-        error_at(job.origin, fmt::format("the sink `{0}` seems to have a new name, under which it would deliver everything again; keep it "
-                                         "as [sinks.{0}], with `enabled = false` if the new sink replaces it",
-                                         std::string_view(old.key()))));
+        error_at(job.origin, fmt::format("the {1} `{0}` seems to have a new name, under which it would deliver everything again; keep it "
+                                         "as [{1}s.{0}], with `enabled = false` if the new {1} replaces it",
+                                         std::string_view(old.key()), recorded_sources(record).contains(old.key()) ? "source" : "sink")));
   }
 }
 
@@ -109,10 +147,10 @@ void warn_of_replacing_sinks(const JobFile& job, const ExpandedJob& expanded, co
 
 }  // namespace
 
-JobHistory::JobHistory(const DaemonConfig& daemon) : data_dir_(daemon.data_dir), runs_alone_(runs_one_job_file(daemon)) {
+JobHistory::JobHistory(fs::path data_dir, const fs::path& directory) : data_dir_(std::move(data_dir)), runs_alone_(!directory.empty()) {
   read_records(data_dir_);
   if (!runs_alone_) return;
-  for (const fs::path& neighbour : directory_entries(daemon.file.parent_path() / kJobDataDirectory)) read_records(neighbour);
+  for (const fs::path& neighbour : directory_entries(directory / kJobDataDirectory)) read_records(neighbour);
 }
 
 void JobHistory::read_records(const fs::path& data_dir) {
@@ -139,7 +177,13 @@ JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& exp
   }
   warn_of_replacing_sinks(job, expanded, known == records_.end() ? json::object() : object_at(known->second.values, "plugins"), findings);
   review_other_names(job, now, names, review, findings);
-  if (known == records_.end()) return review;
+  if (known == records_.end()) {
+    // The job may have run by itself in a directory that refuse_left_data() does not search.
+    std::string& notice = review.updates[path].notice;
+    if (!runs_alone_)
+      notice = fmt::format("the job `{}` is new in {}{}{}", job.name, data_dir_.string(), notice.empty() ? "" : "; ", notice);
+    return review;
+  }
   const json::object& before = known->second.values;
   if (runs_alone_ && file_remains(job, before)) {
     findings.push_back(
@@ -149,11 +193,9 @@ JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& exp
     findings.push_back(
         error_at(job.origin, fmt::format("the job's data is in {}; move it to the new `data_dir` to continue, or delete it to start over",
                                          known->second.path.parent_path().parent_path().string())));
-  } else if (recorded_source(before) != recorded_source(now)) {
-    warn_of_server_objects(job, job.name, before, findings);
   } else {
-    review_source_edit(job, expanded, before, findings);
-    review_sink_names(job, object_at(before, "plugins"), object_at(now, "plugins"), findings);
+    if (shares_a_source(before, now)) review_end_names(job, before, object_at(now, "plugins"), findings);
+    review_sources(job, expanded, before, now, findings);
   }
   return review;
 }
@@ -163,7 +205,7 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
   const bool is_new = !records_.contains(job.name);
   for (const auto& [name, record] : records_) {
     const json::object& before = record.values;
-    if (names.contains(name) || file_remains(job, before) || recorded_source(before) != recorded_source(now)) continue;
+    if (names.contains(name) || file_remains(job, before) || !shares_a_source(before, now)) continue;
     const std::string file = recorded_text(before, "file");
     // A job is retired once the user has started another one instead. Only a very similar file can then be a renamed one.
     const bool is_retired = before.contains("retired");
@@ -180,12 +222,18 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
                                            "job, or name = \"{}\" to start a new one",
                                            file, name, job.name)));
     } else if (is_new && !is_retired) {
-      warn_of_server_objects(job, name, before, findings);
+      for (const auto& [end, source] : recorded_sources(before)) warn_of_server_objects(job, name, source, findings);
       json::object retired = before;
       retired["retired"] = true;
       review.updates[record.path].text = json::serialize(retired);
     }
   }
+}
+
+std::optional<std::string> recorded_job_file(const fs::path& data_dir, const std::string& job) {
+  boost::system::error_code ignored;
+  const json::value record = json::parse(files::read(data_dir / "jobs" / (job + ".json")).value_or(""), ignored);
+  return record.is_object() ? std::optional(recorded_text(record.get_object(), "file")) : std::nullopt;
 }
 
 Result<void> store_job_records(const JobRecords& records) {

@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,8 +14,9 @@ namespace sluice::config {
 
 class JobHistory {
  public:
-  // A job that runs by itself also sees the records of its neighbours, because a new name gives it a new data directory.
-  explicit JobHistory(const DaemonConfig& daemon);
+  // A job with its own data directory passes its file's `directory`. It then also sees the records of its neighbours, because a new
+  // name gives it a new data directory.
+  JobHistory(std::filesystem::path data_dir, const std::filesystem::path& directory);
 
   struct Review {
     JobRecords updates{};        // to store once the job is accepted
@@ -37,6 +39,9 @@ class JobHistory {
   bool runs_alone_;
   std::map<std::string, Record> records_;  // by job name
 };
+
+// The file name under which the job last ran in this data directory, if it did.
+[[nodiscard]] std::optional<std::string> recorded_job_file(const std::filesystem::path& data_dir, const std::string& job);
 
 [[nodiscard]] Result<void> store_job_records(const JobRecords& records);
 

@@ -17,8 +17,8 @@ namespace {
 
 // A connector key has 64 bytes, and the name of a replication slot 63.
 constexpr std::size_t kJobNameBytesMax = 40;
-constexpr std::size_t kSinkNameBytesMax = 23;
-constexpr std::size_t kJobSinksMax = 64;
+constexpr std::size_t kEndNameBytesMax = 23;
+constexpr std::size_t kNamedEndsMax = 64;
 
 std::string name_from_stem(const std::string& file) {
   std::string name;
@@ -49,29 +49,29 @@ const Tree* job_table(const Tree& parent, std::string_view key, std::string_view
   return nullptr;
 }
 
-void read_job_ends(const Tree& document, JobFile& job, std::vector<Finding>& findings) {
-  if (const Tree* source = job_table(document, "source", "one [source] table", findings)) job.ends.push_back({"source", *source});
-  if (const Tree* sink = job_table(document, "sink", "[sink], and further sinks as [sinks.NAME]", findings))
-    job.ends.push_back({"sink", *sink});
-  const Tree* const sinks = job_table(document, "sinks", "one [sinks.NAME] table for each sink", findings);
-  if (sinks == nullptr) return;
-  if (sinks->get<Tree::Table>()->size() > kJobSinksMax)
-    return findings.push_back(error_at(sinks->origin, fmt::format("a job has at most {} named sinks", kJobSinksMax)));
-  for (const TreeMember& member : *sinks->get<Tree::Table>()) {
-    if (job_table(*sinks, member.key, "a setting below [sinks.NAME]", findings) == nullptr) continue;
-    if (!is_connector_key(member.key) || member.key.size() > kSinkNameBytesMax ||
-        std::ranges::count(job.ends, member.key, &JobFile::End::name) > 0) {
-      findings.push_back(
-          error_at(member.key_origin, fmt::format("a sink needs a name of its own, of lower-case words joined by underscores, "
-                                                  "with at most {} characters",
-                                                  kSinkNameBytesMax)));
+// Reads [source] and [sources.NAME], or the same for sinks.
+void read_job_ends(const Tree& document, const std::string& kind, JobFile& job, std::vector<Finding>& findings) {
+  const auto add = [&](const std::string& name, const Tree& table) {
+    if (!is_connector_key(name) || name.size() > kEndNameBytesMax || name == (kind == "source" ? "sink" : "source") ||
+        std::ranges::count(job.ends, name, &JobFile::End::name) > 0) {
+      findings.push_back(error_at(table.origin, fmt::format("a {} needs a name of its own, of lower-case words joined by underscores, "
+                                                            "with at most {} characters",
+                                                            kind, kEndNameBytesMax)));
     }
-    job.ends.push_back({member.key, member.value});
+    job.ends.push_back({name, table, kind == "source"});
+  };
+  if (const Tree* end = job_table(document, kind, fmt::format("[{0}], and further {0}s as [{0}s.NAME]", kind), findings)) add(kind, *end);
+  const Tree* const named = job_table(document, kind + "s", fmt::format("one [{0}s.NAME] table for each {0}", kind), findings);
+  if (named == nullptr) return;
+  if (named->get<Tree::Table>()->size() > kNamedEndsMax)
+    return findings.push_back(error_at(named->origin, fmt::format("a job has at most {} named {}s", kNamedEndsMax, kind)));
+  for (const TreeMember& member : *named->get<Tree::Table>()) {
+    if (job_table(*named, member.key, fmt::format("a setting below [{}s.NAME]", kind), findings) != nullptr) add(member.key, member.value);
   }
 }
 
 void report_unknown_job_keys(const Tree& document, std::vector<Finding>& findings) {
-  const std::vector<std::string> known{"name", "edition", "source", "sink", "sinks", "transforms", "topic", "daemon"};
+  const std::vector<std::string> known{"name", "edition", "source", "sources", "sink", "sinks", "transforms", "topic", "daemon"};
   for (const TreeMember& member : *document.get<Tree::Table>()) {
     if (std::ranges::count(known, member.key) > 0 || findings.size() >= kFindingsMax) continue;
     std::string hint = did_you_mean(member.key, known);
@@ -84,7 +84,7 @@ void report_unknown_job_keys(const Tree& document, std::vector<Finding>& finding
 
 bool is_job_file(const Tree& document) {
   const auto has = [&](std::string_view key) { return document.find(key) != nullptr; };
-  return (has("source") || has("sink") || has("sinks")) && !has("plugin");
+  return (has("source") || has("sources") || has("sink") || has("sinks")) && !has("plugin");
 }
 
 std::string job_name(const Tree& document) {
@@ -111,12 +111,12 @@ std::optional<JobFile> read_job_file(const Tree& document, std::vector<Finding>&
     findings.push_back(error_at(steps->origin, "write each step as a [[transforms]] table"));
   }
   if (const Tree* topic = job_table(document, "topic", "a [topic] table of options; `name` names the topics", findings)) job.topic = *topic;
-  read_job_ends(document, job, findings);
+  for (const char* kind : {"source", "sink"}) read_job_ends(document, kind, job, findings);
   for (const JobFile::End& end : job.ends) {
     if (string_at(end.table, "plugin").empty())
       findings.push_back(error_at(end.table.origin, fmt::format("`{}` needs a `plugin`; `sluice plugin list` shows them", end.name)));
   }
-  if (!has_errors(findings) && (document.find("source") == nullptr || job.ends.size() < 2))
+  if (!has_errors(findings) && (job.ends.empty() || !job.ends.front().is_source || job.ends.back().is_source))
     findings.push_back(error_at(document.origin, "a job file needs a [source] and a [sink]"));
   return has_errors(findings) ? std::nullopt : std::optional(std::move(job));
 }
@@ -125,8 +125,8 @@ Tree daemon_of_job(const Tree& document, std::vector<Finding>& findings) {
   const Tree* const written = job_table(document, "daemon", "a [daemon] table with the keys of sluice.toml", findings);
   Tree daemon = written != nullptr ? *written : Tree(Tree::Table{}, document.origin);
   if (const Tree* directory = daemon.find("connectors_dir"))
-    findings.push_back(
-        error_at(directory->origin, "a job file runs by itself; to run several, put them in the `connectors_dir` of a sluice.toml"));
+    findings.push_back(error_at(
+        directory->origin, "a job file has no `connectors_dir`; to run several jobs, pass their files or their directory to `sluice run`"));
   const std::string name = job_name(document);
   if (name.empty()) findings.push_back(invalid_job_name(document));
   if (daemon.find("data_dir") == nullptr)

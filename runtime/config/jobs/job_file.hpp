@@ -16,14 +16,15 @@ inline constexpr std::string_view kJobDataDirectory = "sluice-data";
 
 struct JobFile {
   struct End {
-    std::string name{};  // "source", "sink", or the NAME of [sinks.NAME]
+    std::string name{};  // "source", "sink", or the NAME of [sources.NAME] or [sinks.NAME]
     Tree table{};
+    bool is_source = false;
   };
   std::string name{};
   bool is_named = false;  // by `name`, and not only by the file
   std::int64_t edition = 0;
   bool names_edition = false;
-  std::vector<End> ends{};  // the source, then at least one sink
+  std::vector<End> ends{};  // at least one source, then at least one sink
   Tree::Array transforms{};
   Tree topic{};
   Origin origin{};

@@ -12,7 +12,8 @@ namespace sluice::config {
 // Replaces each job file with its connectors, or leaves its errors. Returns the plugins that it has inspected. A job outside a non-empty
 // `only_files` is not expanded.
 [[nodiscard]] KnownPlugins expand_job_files(std::vector<ConnectorReading>& readings, const DaemonConfig& daemon,
-                                            const SchemaSource& schemas, const std::set<std::string>& only_files);
+                                            const Environment& environment, const SchemaSource& schemas,
+                                            const std::set<std::string>& only_files);
 
 // The ends of a job depend on each other. If one is invalid, a single reading with all findings replaces them.
 void reject_incomplete_jobs(std::vector<ConnectorReading>& readings);

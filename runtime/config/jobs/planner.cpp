@@ -219,7 +219,7 @@ json::object starting_source_file(const JobSpec& job) {
     stream["retention"] = json::object{{"age", "1d"}, {"bytes", "64MiB"}};
     stream["segment_bytes"] = "16MiB";
   }
-  return starting_file(job.source, std::move(stream), job.unique_name);
+  return starting_file(job.source, std::move(stream), job.unique_name + job.source.unique_suffix);
 }
 
 PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {
@@ -291,7 +291,8 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   }
   plan_database_source(job, plan);
   for (const std::string& setting : source.declaration.unique_names)
-    plan.fixed_settings[setting] = source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name);
+    plan.fixed_settings[setting] =
+        source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name + source.unique_suffix);
   std::vector<RecordKind> kinds;
   for (std::size_t i = 0; i < terms.size(); ++i) {
     kinds.push_back(terms[i].kind);

@@ -17,7 +17,7 @@ struct JobMember {
   boost::json::object base{};      // the part of a connector file that the derived settings start from
   boost::json::object settings{};  // the plugin settings that the user chose; the plan adapts to them but does not contain them
   bool has_transforms = false;     // of the user
-  std::string unique_suffix{};     // keeps the unique names of several sinks apart
+  std::string unique_suffix{};     // keeps the unique names of several sources or sinks apart
   boost::json::value event{};      // the user's setting, or null
   bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
 };

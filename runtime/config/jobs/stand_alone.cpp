@@ -7,22 +7,17 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "runtime/base/files.hpp"
 #include "runtime/config/jobs/job_file.hpp"
-#include "runtime/config/toml/toml_reader.hpp"
+#include "runtime/config/jobs/job_set.hpp"
+#include "runtime/config/jobs/left_data.hpp"
 
 namespace sluice::config {
 namespace {
 
 std::set<std::string> job_files_in(const std::filesystem::path& directory) {
   std::set<std::string> names;
-  std::error_code error;
-  for (std::filesystem::directory_iterator entry(directory / ".", error), end; !error && entry != end; entry.increment(error)) {
-    const std::string name = entry->path().filename().string();
-    std::error_code ignored;
-    if (name.starts_with('.') || !name.ends_with(".toml") || !entry->is_regular_file(ignored)) continue;
-    const auto document = parse_toml(files::read(entry->path()).value_or(""), name);
-    if (document && is_job_file(*document)) names.insert((directory / name).string());
+  for (const std::filesystem::path& file : toml_files_in(directory)) {
+    if (is_job_file(toml_or_empty(file))) names.insert(file.string());
   }
   return names;
 }
@@ -30,7 +25,7 @@ std::set<std::string> job_files_in(const std::filesystem::path& directory) {
 }  // namespace
 
 bool accepts_any_port(const DaemonConfig& daemon) {
-  return runs_one_job_file(daemon) && !daemon.settings.contains("http.address");
+  return (runs_one_job_file(daemon) || runs_job_set(daemon)) && !daemon.settings.contains("http.address");
 }
 
 std::filesystem::path default_config_file() {
@@ -41,12 +36,14 @@ std::filesystem::path default_config_file() {
     if (std::filesystem::exists(std::filesystem::symlink_status(directory / kDaemonFile, ignored))) return kDaemonFile;
   }
   const std::set<std::string> names = job_files_in("");
-  return names.size() == 1 ? *names.begin() : kDaemonFile;
+  return names.size() == 1 && !is_connectors_dir(std::filesystem::current_path(ignored)) ? *names.begin() : kDaemonFile;
 }
 
 std::string suggest_job_files(const std::filesystem::path& missing) {
   const std::set<std::string> names = job_files_in(missing.parent_path());
-  return names.empty() ? "" : fmt::format("; name a job file with --config: {}", fmt::join(names, ", "));
+  if (names.empty()) return "";
+  return fmt::format("; name a job file with --config: {}{}", fmt::join(names, ", "),
+                     names.size() > 1 ? ", or their directory for all" : "");
 }
 
 }  // namespace sluice::config

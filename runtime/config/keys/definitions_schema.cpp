@@ -8,6 +8,7 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/validate.hpp"
@@ -101,6 +102,10 @@ void refuse_daemon_paths(const std::filesystem::path& allowed, const DaemonConfi
                                          daemon.plugin_python,
                                          daemon.secrets_key_file};
   if (daemon.data_dir.is_absolute() && is_within(daemon.data_dir, allowed)) own.push_back(allowed);
+  own.insert(own.end(), daemon.job_paths.begin(), daemon.job_paths.end());
+  for (const std::filesystem::path& path : daemon.job_paths) {
+    if (is_within(path.parent_path() / kJobDataDirectory, allowed)) own.push_back(allowed);
+  }
   own.insert(own.end(), daemon.plugin_path.begin(), daemon.plugin_path.end());
   const auto exposed = std::ranges::find_if(own, [&](const auto& path) { return path.is_absolute() && is_within(allowed, path); });
   if (exposed == own.end()) return;

@@ -14,6 +14,7 @@ bool rejection_covers(const config::RejectedConnector& rejected, const config::C
   const std::filesystem::path rejected_path = rejected.file;
   if (!rejected_path.is_absolute()) return false;  // an environment variable that names no connector
   const std::filesystem::path file = connector.origin.file;
+  if (!rejected.job.empty() && rejected.job == connector.loaded.job) return true;
   return rejected.key == connector.key || rejected_path == file || rejected_path / file.filename() == file;
 }
 
@@ -38,7 +39,7 @@ DesiredState to_desired_state(config::ConnectorSet loaded, const DesiredState& p
     bool has_previous = false;
     std::set<std::string> job_files;  // a job is kept as a whole
     for (const DesiredConnector& old : previous.connectors) {
-      if (old.config.loaded.is_of_job && !defined.contains(old.config.key) && rejection_covers(rejected, old.config))
+      if (!old.config.loaded.job.empty() && !defined.contains(old.config.key) && rejection_covers(rejected, old.config))
         job_files.insert(old.config.origin.file);
     }
     for (const DesiredConnector& old : previous.connectors) {

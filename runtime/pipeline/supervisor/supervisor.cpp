@@ -203,11 +203,12 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
     return;
   }
   WorkerContext context;
-  context.store = options.store;
+  const ConnectorLog own_log = options.log_of ? options.log_of(config.key) : ConnectorLog{options.store, options.cluster_id};
+  context.store = own_log.store;
   if (!options.load) plugins[config.key] = std::make_shared<ConnectorPlugin>(*options.plugins, config);
   context.load = load_for(config, plugins[config.key]);
   context.config = std::make_shared<const config::ConnectorConfig>(config);
-  context.cluster_id = options.cluster_id;
+  context.cluster_id = own_log.cluster_id;
   context.placement = connector.placement;
   context.partitions = connector.partitions;
   context.retries = options.retries;

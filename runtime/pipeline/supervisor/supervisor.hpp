@@ -82,6 +82,11 @@ struct AuditRow {
   std::string finding;  // empty if consistent
 };
 
+struct ConnectorLog {
+  const store::Store* store = nullptr;  // outlives the Supervisor
+  U128 cluster_id{};
+};
+
 // Owns every connector instance and its worker thread: starts them in parallel, restarts them by policy, answers for their state.
 // Thread-safe. Only reconcile() and stop() wait for connectors.
 class Supervisor {
@@ -105,6 +110,8 @@ class Supervisor {
     const std::atomic<bool>* input_has_ended = nullptr;    // of a one-off job; outlives the Supervisor
     config::SecretKeys secret_keys{};
     bool serves_kafka = false;  // the daemon has a Kafka listener
+    // Replaces `store` and `cluster_id` for one connector's workers. Both stores must accept the same partition references.
+    std::function<ConnectorLog(const std::string& key)> log_of{};
   };
 
   explicit Supervisor(Options options);

@@ -34,10 +34,6 @@ class Job(Daemon):
     def command_line(self, *words):
         return [self.program, *words, *self.option]
 
-    def port(self, listener="http"):
-        file = self.data / f"{listener}.port"
-        return int(file.read_text()) if file.exists() else 0
-
 
 class SideBySide(unittest.TestCase):
     def setUp(self):
@@ -93,14 +89,15 @@ class SideBySide(unittest.TestCase):
         self.assertIn(f"`sluice run {job.root}/orders.toml`", job.cli("status", code=4))
         job.start()
         wait_for(lambda: job.serving(["orders_source", "orders_sink"]), "both ends")
-        commands = ["status", "why orders_sink", "reload", "preview orders_sink --input in.jsonl", "test cases.toml", "backup saved"]
-        for command in [*commands, "plugin list"]:
+        commands = ["status", "reload", "preview orders_sink --input in.jsonl", "test cases.toml", "backup saved"]
+        for command in [*commands, "why orders_sink", "plugin list"]:
             job.cli(*command.split())
         job.write("orders.toml", JOB + "unknown = 1\n")
         job.cli("reload", code=5)
         self.assertIn("Run these commands with --config orders.toml", job.cli("status", code=1))
         job.option = []
-        for command in [*commands, "mirror verify orders_source orders_sink", "run", "check"]:
+        self.assertIn("orders_sink (sink)", job.cli("why", "orders"))
+        for command in [*commands, "mirror verify other_source other_sink", "run", "check"]:
             self.assertIn("name a job file with --config: items.toml, orders.toml", job.cli(*command.split(), code=5))
 
     def test_commands_find_the_only_job_file_of_their_directory(self):

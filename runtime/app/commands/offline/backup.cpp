@@ -22,6 +22,7 @@
 #include "runtime/app/daemon/runtime_dir.hpp"
 #include "runtime/app/module.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/placement/cluster/options.hpp"
 
@@ -133,11 +134,18 @@ Result<void> make_first_member(const config::DaemonConfig& daemon, const std::st
   return fail(std::move(grown).error().with("note", "the data is restored; fix the error, then run `sluice cluster grow`"));
 }
 
+Result<config::DaemonConfig> daemon_with_one_log(const BackupOptions& options) {
+  SLUICE_TRY(auto daemon, config::load_daemon_config(options.config, config::process_environment()));
+  if (config::runs_job_set(daemon))
+    return fail(Errc::kInvalidArgument, "each job has its own data directory; name one job file with --config");
+  return daemon;
+}
+
 }  // namespace
 
 Result<ExitCode> create_backup(const Console& console, const BackupOptions& options) {
   if (options.verify) return verify_backup(console, options);
-  SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
+  SLUICE_TRY(const auto daemon, daemon_with_one_log(options));
   if (daemon.kafka) return fail(Errc::kInvalidArgument, "`sluice backup` cannot be used on the Kafka back end; the data is in Kafka");
   SLUICE_TRY(const std::string data_dir, resolved_directory(daemon.data_dir));
   SLUICE_TRY(const std::string target, resolved_directory(options.directory));
@@ -154,7 +162,7 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
     console.warn("error: name the backup to restore, or use --in-place if data_dir already holds an older copy");
     return ExitCode::kUsage;
   }
-  SLUICE_TRY(const auto daemon, config::load_daemon_config(options.config, config::process_environment()));
+  SLUICE_TRY(const auto daemon, daemon_with_one_log(options));
   SLUICE_TRY(const std::optional<node::MemberSeat> seat, seat_to_restore(daemon, options.in_place));
   SLUICE_TRY(const std::string data_dir, resolved_directory(daemon.data_dir));
   U128 cluster_id;

@@ -58,7 +58,8 @@ void check_ends(const config::DaemonConfig& daemon, const EndReader& ends, const
 
 }  // namespace
 
-Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand) {
+Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand,
+                       const std::vector<std::filesystem::path>& further_jobs) {
   std::shared_ptr<plugin::PluginCatalog> plugins;
   config::DaemonConfig loaded;
   EndReader ends;
@@ -70,13 +71,14 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
   ExistingTopics topics;
   json::array expansion;
   std::vector<config::ConnectorConfig> connectors;
-  auto report = config::check(config, config::process_environment(), make_schemas, [&](const config::ConnectorConfig& connector) {
+  const auto check_one = [&](const config::ConnectorConfig& connector) {
     if (expand) expansion.push_back(describe_expansion(connector, schemas_of(plugins)));
     connectors.push_back(connector);
     auto findings = check_connector(connector, *plugins);
     std::ranges::move(topics.compare(loaded, connector), std::back_inserter(findings));
     return findings;
-  });
+  };
+  auto report = config::check(config, config::process_environment(), make_schemas, check_one, further_jobs);
   // A connector that is invalid, or pinned to another node, may be the missing end.
   if (report.ok() && connectors.size() == report.connectors.size()) check_ends(loaded, ends, connectors, report.findings);
   check_certificate(loaded, report.findings);
@@ -98,8 +100,10 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
   }
   for (const json::value& connector : expansion) console.print(expansion_text(connector.as_object()));
   for (const auto& finding : report.findings) console.print(config::to_string(finding) + "\n");
+  std::string checked = config.string();
+  for (const std::filesystem::path& path : further_jobs) checked += ", " + path.string();
   const auto errors = std::ranges::count(report.findings, config::Severity::kError, &config::Finding::severity);
-  console.print(fmt::format("{}: {} error(s), {} warning(s), {} valid connector(s)\n", printable(config.string()), errors,
+  console.print(fmt::format("{}: {} error(s), {} warning(s), {} valid connector(s)\n", printable(checked), errors,
                             static_cast<std::ptrdiff_t>(report.findings.size()) - errors, report.connectors.size()));
   return code;
 }

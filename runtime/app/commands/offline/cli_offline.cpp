@@ -100,11 +100,26 @@ void add_config_argument(CLI::App& command, std::filesystem::path& config) {
   command.add_option("FILE", config, "A job file, instead of --config")->excludes(option);
 }
 
+void add_job_arguments(CLI::App& command, std::filesystem::path& config, std::vector<std::filesystem::path>& further) {
+  CLI::Option* option = add_config_option(command, config);
+  const auto take = [&config, &further](const std::vector<std::string>& paths) {
+    // A daemon that runs several files takes a missing one for a removed job.
+    for (const std::string& path : paths) {
+      if (std::error_code ignored; paths.size() > 1 && !std::filesystem::exists(path, ignored))
+        throw CLI::ValidationError(path + " does not exist");
+    }
+    config = paths.front();
+    further.assign(paths.begin() + 1, paths.end());
+  };
+  command.add_option_function<std::vector<std::string>>("FILE", take, "Job files or directories of them, instead of --config")
+      ->excludes(option);
+}
+
 void add_daemon_commands(CLI::App& app, CommandLine& line) {
   auto& run = line.make<RunOptions>();
   CLI::App* command = add_command(app, line, "run", "Run the daemon in the foreground until SIGTERM",
                                   [&run](const Console& console) -> Result<ExitCode> { run_daemon(console, run); });
-  add_config_argument(*command, run.config);
+  add_job_arguments(*command, run.config, run.further_jobs);
   command->add_option("--pid-file", run.pid_file, "Write the process id to this file; removed at exit");
   command->add_flag("--check-plugins", run.check_plugins, "Detect plugin API violations at run time (slower)");
   CLI::Option* drained =
@@ -122,11 +137,12 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
 
   auto& config = line.make<std::filesystem::path>();
   config = "sluice.toml";
+  auto& further = line.make<std::vector<std::filesystem::path>>();
   auto& expand = line.make<bool>();
   command = add_command(app, line, "check", "Validate the daemon and connector configuration without starting anything",
-                        [&config, &expand](const Console& console) { return check(console, config, expand); });
+                        [&](const Console& console) { return check(console, config, expand, further); });
   command->add_flag("--expand", expand, "Print each connector with the settings that its job file and its edition add");
-  add_config_argument(*command, config);
+  add_job_arguments(*command, config, further);
   command = add_command(app, line, "doctor", "Check the host, the data directory and each connector's back end",
                         [&config](const Console& console) { return doctor(console, config); });
   add_config_argument(*command, config);

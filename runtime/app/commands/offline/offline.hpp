@@ -17,7 +17,8 @@ namespace sluice::app {
 [[nodiscard]] Result<ExitCode> show_version(const Console& console);
 
 // Every error and warning with its place; kConfigInvalid if there is an error.
-[[nodiscard]] Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand);
+[[nodiscard]] Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand,
+                                     const std::vector<std::filesystem::path>& further_jobs = {});
 
 struct PluginPlaces {
   std::filesystem::path config = "sluice.toml";  // [plugins] of this file, if it exists

@@ -256,8 +256,10 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
 }
 
 void add_health_commands(CLI::App& app, CommandLine& line) {
+  auto& job = line.make<std::string>();
   add_remote_command(app, line, "status", "Show the nodes, disks and connectors; exit with 1 if something needs attention",
-                     [&](const Console& c) { return show_status(c, line.server); });
+                     [&](const Console& c) { return show_status(c, line.server, job); })
+      ->add_option("JOB", job, "Show only the connectors and topics of this job");
   auto& key = line.make<std::string>();
   auto& code = line.make<std::optional<std::string>>();
   CLI::App* command =

@@ -2,13 +2,11 @@
 #include <algorithm>
 #include <charconv>
 #include <chrono>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/connector_health.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
@@ -185,27 +183,6 @@ Result<ExitCode> show(const Console& console, const ServerOptions& server, const
   return ExitCode::kOk;
 }
 
-// The keys of the source and then the sinks. Empty if `name` is no job, or is a connector's key.
-std::vector<std::string> connectors_of_job(const Remote& remote, const std::string& name) {
-  const json::value listed = remote.get("/api/v1/connectors").value_or(json::value());
-  std::set<std::string> keys;
-  for (const json::value& row : array_field(listed, "connectors")) keys.insert(text_field(row, "key"));
-  // `shop_eu_sink` belongs to the job `shop_eu` if that exists, and otherwise to `shop`.
-  const auto job_of = [&](std::string key) {
-    while (key.contains('_')) {
-      key.erase(key.rfind('_'));
-      if (keys.contains(key + "_source")) return key;
-    }
-    return std::string();
-  };
-  std::vector<std::string> members{name + "_source"};
-  if (keys.contains(name) || !keys.contains(members.front())) return {};
-  for (const std::string& key : keys) {
-    if (key != members.front() && job_of(key) == name) members.push_back(key);
-  }
-  return members;
-}
-
 void print_list(const Console& console, const json::value& answer) {
   const bool clustered =
       std::ranges::any_of(array_field(answer, "connectors"), [](const json::value& row) { return value_field(row, "node").is_string(); });
@@ -282,22 +259,11 @@ Result<ExitCode> connector_status(const Console& console, const ServerOptions& s
 
 Result<ExitCode> connector_why(const Console& console, const ServerOptions& server, const std::string& key) {
   SLUICE_TRY(const Remote remote, Remote::find(server));
-  auto own = remote.get(connector_target(key) + "/why");
-  const std::vector<std::string> members =
-      !own && own.error().is(http::Errc::kRemote) ? connectors_of_job(remote, key) : std::vector<std::string>();
-  if (!own && members.empty()) return fail(std::move(own).error());
-  json::array answers;
-  if (own) answers.push_back(*own);
-  for (const std::string& member : members) {
-    SLUICE_TRY(answers.emplace_back(nullptr), remote.get(connector_target(member) + "/why"));
-  }
-  for (json::value& answer : answers) add_waiting_dead_letters(remote, answer);
+  SLUICE_TRY(auto answer, remote.get(connector_target(key) + "/why"));
+  add_waiting_dead_letters(remote, answer);
   if (console.json()) {
-    console.print_json(own ? answers.front() : json::object{{"job", key}, {"connectors", answers}});
-    return ExitCode::kOk;
-  }
-  for (const json::value& answer : answers) {
-    if (&answer != answers.begin()) console.print("\n");
+    console.print_json(answer);
+  } else {
     print_why(console, answer);
   }
   return ExitCode::kOk;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/online/online_reload.hpp"
 
+#include <set>
 #include <sstream>
 
 #include <fmt/format.h>
@@ -44,7 +45,11 @@ void print_reload(const Console& console, const json::value& report) {
     table.add({text_field(row, "key"), action});
   }
   console.print(table.empty() ? "No connectors are defined.\n" : table.text());
-  for (const json::value& row : array_field(report, "connectors")) print_reload_message(console, value_field(row, "error"));
+  std::set<std::string> printed;  // all connectors of a job have its error
+  for (const json::value& row : array_field(report, "connectors")) {
+    const json::value& error = value_field(row, "error");
+    if (printed.insert(json::serialize(error)).second) print_reload_message(console, error);
+  }
   for (const json::value& warning : array_field(report, "warnings")) print_reload_message(console, warning);
 }
 

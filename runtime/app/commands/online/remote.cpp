@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/file.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <system_error>
@@ -19,6 +20,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/config/client_config.hpp"
 #include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/judges.hpp"
 
 namespace sluice::app {
@@ -116,9 +118,32 @@ Result<void> refuse_other_daemon(const config::DaemonConfig& daemon, const http:
                           daemon.data_dir.string(), http::to_string(endpoint)));
 }
 
+std::vector<std::filesystem::path> running_job_set(const std::filesystem::path& data_dir) {
+  auto paths = config::published_job_set(data_dir);
+  if (!paths.empty() && is_unused_data_dir(data_dir)) paths.clear();
+  return paths;
+}
+
+// The configuration of `file`, or of the job set that runs that job or directory.
+Result<config::DaemonConfig> find_daemon(const std::filesystem::path& file, const config::Environment& environment) {
+  auto daemon = config::load_client_config(file, environment);
+  if (daemon && !config::runs_one_job_file(*daemon) && !config::runs_job_set(*daemon)) return daemon;
+  auto paths = daemon ? running_job_set(daemon->data_dir) : std::vector<std::filesystem::path>();
+  if (paths.empty()) {
+    // A job set has not opened the data of a job that it rejected.
+    std::error_code ignored;
+    paths = running_job_set(file.parent_path() / config::kJobSetDataDirectory);
+    const bool is_unnamed = file == "sluice.toml" && !std::filesystem::exists(file, ignored);
+    const bool is_member =
+        std::ranges::count(config::job_set_files(paths), std::filesystem::absolute(file, ignored).lexically_normal()) > 0;
+    if (!is_unnamed && (!is_member || (daemon && !is_unused_data_dir(daemon->data_dir)))) paths.clear();
+  }
+  return paths.empty() ? daemon : config::load_client_config(paths.front(), environment, paths);
+}
+
 Result<http::Endpoint> find_endpoint(const ServerOptions& options, const config::Environment& environment) {
   if (!options.server.empty()) return http::parse_endpoint(options.server);
-  SLUICE_TRY(const auto daemon, config::load_client_config(options.config, environment));
+  SLUICE_TRY(const auto daemon, find_daemon(options.config, environment));
   SLUICE_TRY(auto endpoint, configured_endpoint(daemon));
   SLUICE_CHECK(refuse_other_daemon(daemon, endpoint));
   return endpoint;

@@ -6,7 +6,7 @@
 
 namespace sluice::app {
 
-// `sluice status`. Exits with kFailure if a node, a partition or a connector needs attention.
-[[nodiscard]] Result<ExitCode> show_status(const Console& console, const ServerOptions& server);
+// `sluice status`. Exits with kFailure if a node, a partition or a connector needs attention. An empty `job` means all.
+[[nodiscard]] Result<ExitCode> show_status(const Console& console, ServerOptions server, const std::string& job);
 
 }  // namespace sluice::app

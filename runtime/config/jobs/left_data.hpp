@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds the data that a job file left behind when it moved to another directory or daemon. All functions read the disk.
+#pragma once
+
+#include <filesystem>
+#include <vector>
+
+#include "runtime/config/jobs/job_file.hpp"
+
+namespace sluice::config {
+
+// Adds an error if the job has not run in `data_dir`, but in a data directory nearby.
+void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const std::filesystem::path& data_dir,
+                      std::vector<Finding>& findings);
+
+// Whether a daemon's file in or above this absolute directory, or in /etc/sluice, has it as its `connectors_dir`.
+[[nodiscard]] bool is_connectors_dir(const std::filesystem::path& directory);
+// Fails if a daemon has run this job file from its `connectors_dir`, and the job has not run in `data_dir`. Only a start calls this, so
+// that `sluice check connectors.d/JOB.toml` passes.
+[[nodiscard]] Result<void> refuse_job_of_other_daemon(const std::filesystem::path& file, const std::filesystem::path& data_dir);
+
+}  // namespace sluice::config
