@@ -125,6 +125,37 @@ class NewJob(unittest.TestCase):
         page.see("a sink must read STREAM/*.*")
         page.find("a", "create a job")
 
+    def test_a_job_is_shown_paused_and_deleted_as_one(self):
+        source = 'plugin = "random_source"\nrate = 5\n'
+        job = f'edition = 3\n[sources.eu]\n{source}[sources.us]\n{source}[sink]\nplugin = "null_sink"\n'
+        daemon = self.enterContext(Daemon(BUILD, {"clicks": job})).start()
+        daemon.post("jobs", job='name = "shop"\n' + job)
+        daemon.cli("connector", "apply", "-", stdin=daemon.get("definitions/shop_us")["toml"].replace("rate = 5", "rate = 6"))
+        page.load(daemon.port())
+        page.see("6 of 6 connectors running")
+        self.check_layout("7-jobs")
+        page.click("clicks")
+        page.click("Delete…")
+        page.see("clicks.toml and run sluice reload", "dialog")
+        page.click("Close")
+        page.go("connectors/shop_us")
+        page.click("shop")
+        page.see("Job stored in the daemon")
+        self.assertEqual(page.texts(".node strong"), ["shop_eu", "shop_us", "shop/eu", "shop/us", "shop_sink"])
+        self.check_layout("8-job")
+        page.click("Pause")
+        page.until(lambda: [row["job"] for row in daemon.get("connectors")["connectors"] if row["state"] == "paused"] == ["shop"] * 3, "the pause")
+        page.click("Delete…")
+        page.fill("data", "delete")
+        self.check_layout("9-delete")
+        page.click("Delete")
+        page.see("3 of 3 connectors running")
+        self.assertEqual([topic["name"] for topic in daemon.get("topics")["topics"] if "shop" in topic["name"]], [])
+        daemon.post("jobs", job='name = "shop"\n' + job)
+        page.see("6 of 6 connectors running")
+        daemon.cli("connector", "delete", "shop", "--yes")
+        page.see("3 of 3 connectors running")
+
     def test_a_cluster_names_the_allow_list_and_runs_a_job(self):
         cluster = Cluster(BUILD)
         self.addCleanup(cluster.remove)

@@ -8,6 +8,7 @@ import { session } from './data/session.js';
 import { clusterPage } from './pages/cluster.js';
 import { connectorPage } from './pages/connector.js';
 import { groupsPage } from './pages/groups.js';
+import { jobPage } from './pages/job.js';
 import { newConnectorPage } from './pages/new_connector.js';
 import { newJobPage } from './pages/new_job.js';
 import { overviewPage } from './pages/overview.js';
@@ -27,6 +28,7 @@ function createPage([section = '', first, second, ...rest], signal) {
     return emptyState('This key is limited to the topics of its streams', h('a', { href: '#/topics' }, 'Go to the topics'));
   }
   if (section === '') return overviewPage(signal);
+  if (section === 'jobs' && first) return jobPage(first, signal);
   if (section === 'connectors' && first) return connectorPage(first, second ?? '', signal);
   if (section === 'topics') return second ? recordsPage(`${first}/${second}`, rest, signal) : topicsPage(signal);
   if (section === 'groups') return groupsPage(first, signal);

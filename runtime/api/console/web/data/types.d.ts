@@ -32,6 +32,8 @@ interface ConnectorState {
 
 interface Connector extends ConnectorState {
   topics: string[];
+  managed_by: string | null;
+  job?: string;
   out: Int64;
   dead_lettered: Int64;
   lag_records: Int64;

@@ -8,7 +8,7 @@ import { openSeekDialog } from '../forms/seek.js';
 import { button } from '../ui/controls.js';
 import { showFailure, toast } from '../ui/dialogs.js';
 import { h, render } from '../ui/dom.js';
-import { connectorHref, topicLink } from '../ui/links.js';
+import { connectorHref, jobLink, topicLink } from '../ui/links.js';
 import { badge, navLinks, pageHeader, row, stack } from '../ui/widgets.js';
 import { deadLettersTab } from './connector_dead_letters.js';
 import { definitionTab } from './connector_definition.js';
@@ -38,12 +38,12 @@ function actions(connector) {
 
 /** @param {Connector} connector */
 function summary(connector) {
-  const { plugin, node, type, topics } = connector;
+  const { plugin, node, type, topics, job } = connector;
   const { tone, label } = healthOf(connector);
   return row(badge(tone, label), badge('idle', connector.unavailable ? 'unavailable' : connector.state),
     h('span', {}, plugin, node && ` on ${node}`, topics.length > 0 && (type === 'sink' ? ' reads ' : ' writes '),
       topics.slice(0, TOPIC_LINKS_MAX).map((name, index) => [index > 0 && ', ', topicLink(name)]),
-      topics.length > TOPIC_LINKS_MAX && ` and ${topics.length - TOPIC_LINKS_MAX} more`));
+      topics.length > TOPIC_LINKS_MAX && ` and ${topics.length - TOPIC_LINKS_MAX} more`, job && [' in the job ', jobLink(job)]));
 }
 
 /** @param {string} key @param {string} tabPath @param {AbortSignal} signal */

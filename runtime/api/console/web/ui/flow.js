@@ -6,7 +6,7 @@ import { healthOf, isLagKnown, urgency } from '../data/health.js';
 import { monitor } from '../data/monitor.js';
 import { h, svg } from './dom.js';
 import { bytes, compact, plural, rate } from './format.js';
-import { connectorHref, topicHref } from './links.js';
+import { connectorHref, jobLink, topicHref } from './links.js';
 import { badge, sparkline } from './widgets.js';
 
 const CENTERED_ROWS_MAX = 5;
@@ -63,20 +63,26 @@ function edges(pipeline, side) {
 }
 
 /** @param {Pipeline} pipeline */
-function pipelineRow(pipeline) {
+function jobHeading({ sources, sinks }) {
+  const jobs = [...new Set([...sources, ...sinks].flatMap(({ job }) => job ?? []))];
+  return jobs.length > 0 && h('h2', {}, jobs.map((name, index) => [index > 0 && ', ', jobLink(name)]));
+}
+
+/** @param {Pipeline} pipeline @param {Child} heading */
+function pipelineRow(pipeline, heading) {
   // An invalid definition is neither a source nor a sink, so it spans all columns.
-  if (pipeline.sources[0]?.type === null) return h('div', { class: 'pipeline' }, connectorNode(pipeline.sources[0]));
+  if (pipeline.sources[0]?.type === null) return h('div', { class: 'pipeline' }, heading, connectorNode(pipeline.sources[0]));
   const column = (/** @type {string} */ label, /** @type {Node[]} */ nodes) => h('div', { role: 'group', 'aria-label': label }, nodes);
-  return h('div', { class: `pipeline ${rowCount(pipeline) <= CENTERED_ROWS_MAX ? 'centered' : ''}` },
+  return h('div', { class: `pipeline ${rowCount(pipeline) <= CENTERED_ROWS_MAX ? 'centered' : ''}` }, heading,
     column('Sources', pipeline.sources.map(connectorNode)), edges(pipeline, 'sources'),
     column('Topics', pipeline.topics.map(topicNode)), edges(pipeline, 'sinks'),
     column('Sinks', pipeline.sinks.map(connectorNode)));
 }
 
 /** @param {Pipeline[]} pipelines */
-export function flowDiagram(pipelines) {
+export function flowDiagram(pipelines, namesJobs = true) {
   const rows = pipelines.reduce((total, pipeline) => total + rowCount(pipeline), 0);
   return h('section', { class: `card flow ${rows > ROOMY_ROWS_MAX ? 'dense' : ''}`, 'aria-label': 'Pipelines' },
     h('header', { 'aria-hidden': 'true' }, ['Sources', '→', 'Topics', '→', 'Sinks'].map((text) => h('span', {}, text))),
-    pipelines.map(pipelineRow));
+    pipelines.map((pipeline) => pipelineRow(pipeline, namesJobs && jobHeading(pipeline))));
 }

@@ -13,6 +13,9 @@ export const topicHref = (name, ...position) => ['#', topicPath(name), ...positi
 export const connectorLink = (key) => h('a', { href: connectorHref(key) }, key);
 
 /** @param {string} name */
+export const jobLink = (name) => h('a', { href: `#/jobs/${encodeURIComponent(name)}` }, name);
+
+/** @param {string} name */
 export const topicLink = (name) => h('a', { href: topicHref(name) }, name);
 
 /** @param {string} topic @param {number} partition @param {Int64} offset */
