@@ -18,14 +18,13 @@ struct ExpandedSource {
   boost::json::object fixed_settings{};   // see PlannedJob
   boost::json::object source_settings{};  // the plugin settings that the user wrote
   bool holds_server_objects = false;      // the source creates something at its server, such as a replication slot
-
-  std::set<std::string> replacing_sinks{};  // the keys of the mirrors that erase their target's rows because of the edition
 };
 
 // Both lists have the order of JobFile::ends.
 struct ExpandedJob {
   std::vector<Tree> connectors{};  // references are not resolved, and nothing is validated
   std::vector<ExpandedSource> sources{};
+  std::set<std::string> replacing_sinks{};  // the keys of the mirrors that erase their target's rows because of the edition
 };
 
 [[nodiscard]] std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon);

@@ -30,6 +30,19 @@ std::set<std::string> differing_sink_keys(const json::object& one, const json::o
   return keys;
 }
 
+// Rows with equal keys from two sources would replace each other at the sink if they shared a topic.
+std::set<std::string> known_topics_of(const Tree& source) {
+  std::set<std::string> topics;
+  if (const auto* streams = source.find("streams")->get<Tree::Array>(); streams != nullptr && !streams->empty())
+    topics.insert(string_at(streams->front(), "topic"));
+  json::object settings = object_at(tree_to_json(source).as_object(), "plugin_config");
+  if (settings["topic_per_table"] != true || !settings["tables"].is_array()) return topics;
+  for (const json::value& table : settings["tables"].get_array()) {
+    if (table.is_string()) topics.emplace(table.get_string());
+  }
+  return topics;
+}
+
 void add_sink_inputs(Tree& sink, const Tree& other) {
   auto* const inputs = sink.find("streams")->get<Tree::Array>();
   const auto* const further = other.find("streams")->get<Tree::Array>();
@@ -69,9 +82,13 @@ std::optional<ExpandedJob> join_sources(const JobFile& job, const std::vector<Ex
   for (const ExpandedJob& part : parts) {
     const Tree& source = joined.connectors.emplace_back(part.connectors.front());
     joined.sources.push_back(part.sources.front());
-    const auto* const streams = source.find("streams")->get<Tree::Array>();
-    if (streams != nullptr && !streams->empty() && !topics.insert(string_at(streams->front(), "topic")).second)
-      findings.push_back(error_at(source.origin, "[source] already writes the topic with this source's name; choose another name"));
+    for (const std::string& topic : known_topics_of(source)) {
+      if (topics.insert(topic).second) continue;
+      findings.push_back(
+          error_at(source.origin, fmt::format("another source already writes the topic `{}`; give the source another name, or read "
+                                              "that table with `table` in a source of its own",
+                                              topic)));
+    }
   }
   for (std::size_t i = 1; i < parts.front().connectors.size(); ++i) joined.connectors.push_back(join_sink(job, parts, i, findings));
   return has_errors(findings) ? std::nullopt : std::optional(std::move(joined));

@@ -528,7 +528,8 @@ Result<SourceRetryReport> Supervisor::retry_source(const std::string& key, const
       if (connector.config.type == config::ConnectorType::kSink) readers.local.push_back(connector.config);
     }
   }
-  return retry_source_dead_letters(*impl_->options.store, source, readers, request);
+  const Options& options = impl_->options;
+  return retry_source_dead_letters(options.log_of ? *options.log_of(key).store : *options.store, source, readers, request);
 }
 
 StopReport Supervisor::stop() {

@@ -202,6 +202,9 @@ class SeveralSources(JobTest):
         for name, error in ("sink", "a name of its own"), ("source", "a name of its own"), ("a", "already writes the topic"):
             self.jobs.write("a.toml", job("a") + source("b", f"sources.{name}"))
             self.assertIn(error, self.cli("check", "a.toml", code=5))
+        tables = 'plugin = "postgres_source"\nconnection = "dbname=shop"\ntables = ["orders", "items"]\n'
+        self.jobs.write("a.toml", f'{HEAD}[sources.eu]\n{tables}[sources.us]\n{tables}[sink]\nplugin = "null_sink"\n')
+        self.assertIn("already writes the topic `orders`", self.cli("check", "a.toml", code=5))
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/config/client_config.hpp"
 #include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/jobs/left_data.hpp"
@@ -19,6 +20,19 @@ namespace {
 config::JobFile job_in_file(const std::filesystem::path& file) {
   std::vector<config::Finding> ignored;
   return config::read_job_file(config::toml_or_empty(file), ignored).value_or(config::JobFile());
+}
+
+config::JobFile job_of_stopped_daemon(const std::filesystem::path& file, const std::string& name) {
+  const auto daemon = config::load_client_config(file, config::process_environment());
+  const bool has_directory = daemon && !config::runs_one_job_file(*daemon);
+  config::JobFile found;
+  for (const std::filesystem::path& each : has_directory ? config::toml_files_in(daemon->connectors_dir) : std::vector{file}) {
+    const config::JobFile job = job_in_file(each);
+    const bool has_key = std::ranges::any_of(job.ends, [&](const auto& end) { return job.key_of(end) == name; });
+    if (has_key || config::string_at(config::toml_or_empty(each), "key") == name) return {};
+    if (job.name == name) found = job;
+  }
+  return found;
 }
 
 }  // namespace
@@ -46,7 +60,8 @@ JobMembers find_job_members(const ServerOptions& server, const std::string& name
       if (value_field(row, "job") == boost::json::string_view(name))
         (value_field(row, "type") == "sink" ? members.sinks : members.sources).push_back(text_field(row, "key"));
     }
-  } else if (const config::JobFile job = job_in_file(server.config); job.name == name) {
+  } else if (server.server.empty()) {
+    const config::JobFile job = job_of_stopped_daemon(server.config, name);
     for (const config::JobFile::End& end : job.ends) (end.is_source ? members.sources : members.sinks).push_back(job.key_of(end));
   }
   return members;

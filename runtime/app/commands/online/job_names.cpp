@@ -51,6 +51,8 @@ constexpr auto kJobCommands = std::to_array<JobCommand>({
     {"connector", "snapshot", ChosenEnds::kSources, JobOutput::kOne},
     {"state", "show", ChosenEnds::kSources, JobOutput::kOne},
     {"state", "import", ChosenEnds::kSources, JobOutput::kOne},
+    {"state", "keep", ChosenEnds::kSources, JobOutput::kOne},
+    {"state", "reset", ChosenEnds::kSources, JobOutput::kOne},
     {"dlq", "list", ChosenEnds::kWithDeadLetters, JobOutput::kHeadings, "--offset"},
     {"dlq", "retry", ChosenEnds::kWithDeadLetters, JobOutput::kLines, "--offset"},
     {"dlq", "purge", ChosenEnds::kWithDeadLetters, JobOutput::kParagraphs},

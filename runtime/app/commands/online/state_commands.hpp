@@ -9,9 +9,8 @@
 
 namespace sluice::app {
 
-// `sluice state keep` and `sluice state reset`. `name` is a source's key, or the name of a job with one source. If a standalone daemon is
-// stopped, the command opens its log.
-[[nodiscard]] Result<ExitCode> state_choose(const Console& console, const ServerOptions& server, const std::string& name,
+// `sluice state keep` and `sluice state reset`. If a standalone daemon is stopped, the command opens its log.
+[[nodiscard]] Result<ExitCode> state_choose(const Console& console, const ServerOptions& server, const std::string& key,
                                             pipeline::StateChoice choice);
 
 }  // namespace sluice::app
