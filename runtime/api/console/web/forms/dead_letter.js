@@ -32,7 +32,9 @@ function bytesEditor(record, name, label, rows) {
 
 /** @param {DeadLetter} letter */
 function whyReadOnly({ source, reason, replaced, retried, cuts }) {
-  if (source?.offset === undefined && reason?.code !== 'pipeline.transform_failed') return 'The source rejected this record, so it cannot be retried.';
+  if (source?.offset === undefined && reason?.code !== 'pipeline.transform_failed') {
+    return 'The source rejected this record, so it cannot be retried.';
+  }
   if (replaced) return 'An edited copy has replaced this dead letter.';
   if (retried) return 'This dead letter was retried. If it failed again, it is listed under a newer offset.';
   if (cuts?.length) return 'This dead letter was truncated, so it cannot be retried.';
