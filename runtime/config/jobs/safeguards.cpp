@@ -46,7 +46,7 @@ json::value effective_setting(const json::object& settings, const json::object& 
   return value.is_null() ? json::value("") : value;
 }
 
-OriginDigest origin_digest(std::string_view path, const json::value& value) {
+OriginDigest origin_digest(std::string_view path, const json::value& value, const std::string& user) {
   constexpr std::array kHostSettings{"host", "hosts", "address", "addresses", "brokers", "server", "servers"};
   const bool is_host_list = std::ranges::any_of(kHostSettings, [&](const char* name) { return path.substr(path.rfind('.') + 1) == name; });
   const auto digest = [](const std::string& text) { return fmt::format("{:016x}", xxh3_64(as_bytes(text))); };
@@ -54,7 +54,7 @@ OriginDigest origin_digest(std::string_view path, const json::value& value) {
   std::set<std::string> resources;
   for (const json::value& item : value.is_array() ? value.get_array() : json::array(1, value)) {
     const ServerIdentity identity =
-        server_identity(item.is_string() ? std::string(item.get_string()) : json::serialize(item), is_host_list);
+        server_identity(item.is_string() ? std::string(item.get_string()) : json::serialize(item), is_host_list, user);
     for (const std::string& host : identity.hosts) out.hosts.push_back(digest(host));
     resources.insert(identity.resource);
   }
@@ -66,9 +66,11 @@ SourceOrigin declared_origin(const PluginConnector& source, const JobDeclaration
   const json::object schemas = setting_schemas(source);
   std::vector<std::string> fallback;
   if (schemas.contains("url") || settings.contains("url")) fallback.emplace_back("url");
+  const json::value username = effective_setting(settings, schemas, "username");
+  const std::string user = username.is_string() ? std::string(username.get_string()) : "";
   SourceOrigin origin;
   for (const std::string& path : declaration.origin.value_or(fallback))
-    origin[path] = origin_digest(path, effective_setting(settings, schemas, path));
+    origin[path] = origin_digest(path, effective_setting(settings, schemas, path), user);
   return origin;
 }
 

@@ -116,7 +116,8 @@ std::optional<LibpqKeywords> read_libpq_keywords(const std::string& text) {
   return keywords;
 }
 
-ServerIdentity libpq_identity(LibpqKeywords keywords) {
+ServerIdentity libpq_identity(LibpqKeywords keywords, const std::string& user) {
+  if (!user.empty()) keywords["user"] = user;
   const auto first_of = [&](const char* name, const char* fallback) { return keywords[keywords[name].empty() ? fallback : name]; };
   // A service file may name the database. Otherwise it defaults to the user's name.
   const std::string service = keywords["service"];
@@ -135,11 +136,11 @@ bool parameter_selects_data(std::string_view scheme, std::string name) {
   return std::ranges::count(kDatabaseNames, name) > 0;
 }
 
-ServerIdentity url_identity(const IdentityUrl& url) {
+ServerIdentity url_identity(const IdentityUrl& url, const std::string& user) {
   if (url.scheme == "postgres" || url.scheme == "postgresql") {
     LibpqKeywords keywords{{"host", url.hosts}, {"dbname", url.path}, {"user", url.user}};
     for (const auto& [name, value] : url.parameters) keywords[name] = value;
-    return libpq_identity(std::move(keywords));
+    return libpq_identity(std::move(keywords), user);
   }
   ServerIdentity identity{.hosts = canonical_hosts(url.hosts, "", url.scheme), .resource = url.path};
   for (const auto& [name, value] : url.parameters) {
@@ -150,10 +151,10 @@ ServerIdentity url_identity(const IdentityUrl& url) {
 
 }  // namespace
 
-ServerIdentity server_identity(std::string_view text, bool is_host_list) {
+ServerIdentity server_identity(std::string_view text, bool is_host_list, const std::string& user) {
   const std::string address(text);
-  if (const auto url = read_identity_url(address)) return url_identity(*url);
-  if (auto keywords = read_libpq_keywords(address)) return libpq_identity(*std::move(keywords));
+  if (const auto url = read_identity_url(address)) return url_identity(*url, user);
+  if (auto keywords = read_libpq_keywords(address)) return libpq_identity(*std::move(keywords), user);
   if (is_host_list && !text.empty()) return {.hosts = canonical_hosts(text.substr(text.rfind('@') + 1), "", "")};
   return {.resource = mask_urls(text)};
 }

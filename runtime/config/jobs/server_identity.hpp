@@ -14,7 +14,7 @@ struct ServerIdentity {
 };
 
 // Reads a URL, a libpq connection string, or with `is_host_list` also HOST[:PORT],... Any other text is a resource without hosts.
-// Never fails, because the plugin decides which addresses are valid.
-[[nodiscard]] ServerIdentity server_identity(std::string_view text, bool is_host_list);
+// Never fails, because the plugin decides which addresses are valid. `user` overrides the one in the text.
+[[nodiscard]] ServerIdentity server_identity(std::string_view text, bool is_host_list, const std::string& user = "");
 
 }  // namespace sluice::config

@@ -42,6 +42,11 @@ TEST(ServerIdentity, IsEqualOnlyForSpellingsOfOneAddress) {
   }
 }
 
+TEST(ServerIdentity, TakesTheDefaultDatabaseFromASeparateUser) {
+  EXPECT_EQ(server_identity("postgres://ann@h", /*is_host_list=*/false, "crm").resource, "\ncrm");
+  EXPECT_EQ(server_identity("host=h dbname=shop", /*is_host_list=*/false, "crm").resource, "\nshop");
+}
+
 TEST(ServerIdentity, KeepsTheFormWhoseDigestIsStored) {
   const ServerIdentity identity = server_identity("postgres://ann:pw@a,b:1/shop", /*is_host_list=*/false);
   EXPECT_EQ(identity.hosts, (std::set<std::string>{"a ", "b 1"}));
