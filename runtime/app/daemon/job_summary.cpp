@@ -109,12 +109,13 @@ bool log_job_warnings(const pipeline::ConnectorStatus& status, bool is_strict) {
   return count > 0;
 }
 
-// Returns the topics beside the source's first one that have records and no reader. Those like Debezium's `__debezium-heartbeat` need none.
+// Returns the routed topics that have records and no reader. Those like Debezium's `__debezium-heartbeat` need none.
 Result<std::vector<std::string>> find_unread_routes(const store::Store& store, const config::ConnectorConfig& source,
                                                     const std::vector<pipeline::KnownSink>& sinks) {
   std::vector<std::string> unread;
   SLUICE_TRY(const auto names, pipeline::source_topics(store, source));
-  for (const client::TopicName& name : names | std::views::drop(1)) {
+  for (const client::TopicName& name : names) {
+    if (std::ranges::count(source.streams, name, &config::StreamConfig::name) > 0) continue;
     const auto reads = [&](const pipeline::KnownSink& sink) { return sink.reads(name); };
     if (name.topic.starts_with("__debezium") || std::ranges::any_of(sinks, reads)) continue;
     SLUICE_TRY(const auto topic, store.topics.describe_topic(name));
