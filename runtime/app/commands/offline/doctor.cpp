@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <vector>
@@ -29,6 +30,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 
@@ -233,6 +235,16 @@ void print_findings(const Console& console, const Findings& findings) {
   console.print_json(out);
 }
 
+void check_job_directories(Findings& out, const config::DaemonConfig& daemon, const std::shared_ptr<plugin::PluginCatalog>& plugins) {
+  const config::ConnectorSet set = config::load_connectors(daemon, config::process_environment(), schemas_of(plugins));
+  std::set<fs::path> directories;
+  for (const config::ConnectorConfig& connector : set.connectors) directories.emplace(connector.loaded.job_data_dir);
+  for (const fs::path& directory : directories) {
+    const fs::path place = existing_ancestor(directory);
+    if (check_permissions(out, directory, place)) check_space(out, place);
+  }
+}
+
 }  // namespace
 
 std::string error_line(const Error& error) {
@@ -257,6 +269,7 @@ Result<ExitCode> doctor(const Console& console, const fs::path& config) {
     check_port(findings, *daemon, running);
     examine_certificate(findings, *daemon);
     const auto plugins = make_plugin_catalog(*daemon, {});
+    if (config::runs_job_set(*daemon)) check_job_directories(findings, *daemon, plugins);
     check_plugins(findings, *plugins);
     check_secrets(findings, *daemon, plugins);
     check_connectors(findings, *daemon, plugins, running);
