@@ -51,7 +51,11 @@ void plan_database_source(const JobSpec& job, PlannedJob& plan) {
     derived["sink_schemas"] = std::move(schemas);
   // A job's source has one `[[streams]]` entry. Before edition 3, a single table keeps that topic.
   const json::array* const tables = settings["tables"].if_array();
-  if (job.owns_stream && declared.contains("topic_per_table") && tables != nullptr && tables->size() > 1) derived["topic_per_table"] = true;
+  if (job.owns_stream && declared.contains("topic_per_table") && tables != nullptr) {
+    if (tables->size() > 1) derived["topic_per_table"] = true;
+    // A change would split a table's rows between two topics.
+    plan.fixed_settings["topic_per_table"] = tables->size() > 1 || settings["topic_per_table"] == true;
+  }
   merge_patch(plan.source, json::object{{"plugin_config", std::move(derived)}});
 }
 

@@ -75,6 +75,8 @@ void store_event_rule(const JobMember& member, json::object rule, json::object& 
 bool routes_to_sink(const ExpandedJob& part, std::size_t sink) {
   const auto* const inputs = part.connectors[sink].find("streams")->get<Tree::Array>();
   if (inputs != nullptr && !inputs->empty() && inputs->front().find("topic_pattern") != nullptr) return true;
+  json::object settings = object_at(tree_to_json(part.connectors.front()).as_object(), "plugin_config");
+  if (settings["topic_per_table"] == true && settings.contains("tables")) return true;
   const Tree* const setting = part.connectors.front().find("transforms");
   const auto* const steps = setting != nullptr ? setting->get<Tree::Array>() : nullptr;
   return steps != nullptr && std::ranges::any_of(*steps, [](const Tree& step) { return string_at(step, "type") == "route"; });

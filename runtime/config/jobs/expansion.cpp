@@ -155,11 +155,13 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
   }
   if (has_errors(findings)) return std::nullopt;
 
-  if (job.ends.front().name == "source") spec.source.unique_suffix.clear();
+  // postgres_cdc_source recognises both forms as derived names, and does not adopt an existing slot with them.
+  spec.source.unique_suffix = job.ends.front().name == "source" ? "" : spec.source.unique_suffix + "_source";
   spec.topic = topic_of_job(job, spec.source.declaration);
   // Retention does not wait in a routed topic that no sink reads.
-  const bool reads_every_route =
-      std::any_of(out.connectors.begin() + 1, out.connectors.end(), [](const Tree& sink) { return sink.find("streams") == nullptr; });
+  const bool may_leave_pattern = !spec.source.declaration.topics.empty() && spec.source.has_transforms;
+  const bool reads_every_route = !may_leave_pattern && std::any_of(out.connectors.begin() + 1, out.connectors.end(),
+                                                                   [](const Tree& sink) { return sink.find("streams") == nullptr; });
   spec.frees_events = job.edition >= 3 && reads_every_route && job.topic.find("cleanup") == nullptr;
   const auto plan = plan_connectors(spec);
   if (!plan) {
@@ -177,6 +179,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
       written = json_to_tree(setting.value(), written);
     }
   }
+  out.routes_tables = plan->routes_tables;
   out.sources.push_back({plan->fixed_settings, spec.source.settings, !spec.source.declaration.unique_names.empty()});
   return has_errors(findings) ? std::nullopt : std::optional(std::move(out));
 }

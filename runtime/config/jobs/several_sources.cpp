@@ -2,8 +2,10 @@
 #include "runtime/config/jobs/several_sources.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -30,6 +32,15 @@ std::set<std::string> differing_sink_keys(const json::object& one, const json::o
   return keys;
 }
 
+// Spellings that PollingSettings::topic_of() gives one topic get one result.
+std::string topic_of_polled_table(std::string name) {
+  constexpr std::string_view kDefaultSchema = "public.";
+  std::erase_if(name, [](char c) { return c == '"' || c == '`'; });
+  if (name.starts_with(kDefaultSchema)) name.erase(0, kDefaultSchema.size());
+  std::ranges::replace_if(name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0; }, '_');
+  return name;
+}
+
 // Rows with equal keys from two sources would replace each other at the sink if they shared a topic.
 std::set<std::string> known_topics_of(const Tree& source) {
   std::set<std::string> topics;
@@ -38,7 +49,7 @@ std::set<std::string> known_topics_of(const Tree& source) {
   json::object settings = object_at(tree_to_json(source).as_object(), "plugin_config");
   if (settings["topic_per_table"] != true || !settings["tables"].is_array()) return topics;
   for (const json::value& table : settings["tables"].get_array()) {
-    if (table.is_string()) topics.emplace(table.get_string());
+    if (table.is_string()) topics.insert(topic_of_polled_table(std::string(table.get_string())));
   }
   return topics;
 }
@@ -89,6 +100,11 @@ std::optional<ExpandedJob> join_sources(const JobFile& job, const std::vector<Ex
                                               "that table with `table` in a source of its own",
                                               topic)));
     }
+  }
+  if (std::ranges::count_if(parts, &ExpandedJob::routes_tables) > 1) {
+    findings.push_back(error_at(job.origin,
+                                "two sources write a topic for each of their tables, which would merge tables of the same name; give each "
+                                "source a job of its own"));
   }
   for (std::size_t i = 1; i < parts.front().connectors.size(); ++i) joined.connectors.push_back(join_sink(job, parts, i, findings));
   return has_errors(findings) ? std::nullopt : std::optional(std::move(joined));

@@ -140,6 +140,12 @@ class FirstStart(unittest.TestCase):
         self.drain()
         self.assertIn('{"id":7}', self.file.read_text().split())
 
+    def test_a_second_polled_table_does_not_move_the_first(self):
+        for tables in ["t"], ["t", "u"]:
+            self.deploy(edition=2, plugin="postgres_source", tables=tables, cursor_columns=["id"])
+            output = self.daemon.output("run", "--until-drained")
+        self.assertIn("`topic_per_table = true` to confirm", output)
+
     def test_each_polled_table_gets_its_own_target(self):
         self.source(table("billing", 2))
         for edition in 2, 3:

@@ -205,6 +205,14 @@ class SeveralSources(JobTest):
         tables = 'plugin = "postgres_source"\nconnection = "dbname=shop"\ntables = ["orders", "items"]\n'
         self.jobs.write("a.toml", f'{HEAD}[sources.eu]\n{tables}[sources.us]\n{tables}[sink]\nplugin = "null_sink"\n')
         self.assertIn("already writes the topic `orders`", self.cli("check", "a.toml", code=5))
+        self.jobs.write("a.toml", self.jobs.read("a.toml").replace('"orders"', '"public.orders"', 1))
+        self.assertIn("already writes the topic `orders`", self.cli("check", "a.toml", code=5))
+        capture = 'plugin = "postgres_cdc_source"\nconnection = "dbname=shop"\n'
+        self.jobs.write("a.toml", f'{HEAD}[sources.eu]\n{capture}[sources.us]\n{capture}[sink]\nplugin = "null_sink"\n')
+        self.assertIn("would merge tables of the same name", self.cli("check", "a.toml", code=5))
+
+    def test_doctor_examines_the_directory_of_each_job(self):
+        self.assertIn("sluice-data/b", self.cli("doctor", "."))
 
 
 if __name__ == "__main__":

@@ -64,6 +64,12 @@ class SameName(unittest.TestCase):
         self.assertEqual(self.sql("SELECT tablename FROM pg_publication_tables ORDER BY 1").split(), ["t", "u"])
         self.assertEqual(self.slots(), ["own", "sluice_orders"])
 
+    def test_a_named_source_keeps_its_slot(self):
+        for daemon, target in (self.first, "one"), (self.second, "two"):
+            daemon.deploy("orders", self.job(target, "").replace("[source]", "[sources.eu]"))
+        self.mirrors(self.first, "one")
+        self.is_refused(self.second)
+
     def test_a_running_job_keeps_its_slot(self):
         self.first.start()
         wait_for(lambda: self.slots("active AND confirmed_flush_lsn IS NOT NULL"), "the slot")

@@ -10,13 +10,14 @@
 namespace sluice::postgres {
 namespace {
 
-// The job NAME gives its source the key NAME_source and the slot sluice_NAME. `sluice init` writes sluice_ and eight hex digits.
+// The job NAME gives its source the key NAME_source and the slot sluice_NAME, and a named source the slot sluice_KEY_source.
+// `sluice init` writes sluice_ and eight hex digits.
 bool is_generated_slot(std::string_view slot, std::string_view connector_key) {
   constexpr std::string_view kPrefix = "sluice_";
   constexpr std::size_t kRandomDigits = 8;
   if (!slot.starts_with(kPrefix)) return false;
   slot.remove_prefix(kPrefix.size());
-  return connector_key == fmt::format("{}_source", slot) ||
+  return slot == fmt::format("{}_source", connector_key) || connector_key == fmt::format("{}_source", slot) ||
          (slot.size() == kRandomDigits && slot.find_first_not_of("0123456789abcdef") == std::string_view::npos);
 }
 
