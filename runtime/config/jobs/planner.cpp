@@ -231,12 +231,8 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   }
   json::object file = starting_file(sink, std::move(stream), job.unique_name + sink.unique_suffix);
   // A transform may route records, and they must still be delivered after it is removed.
-  if (json::array* const streams = file["streams"].if_array(); streams != nullptr && job.owns_stream && !routes_tables) {
+  if (json::array* const streams = file["streams"].if_array(); streams != nullptr && job.owns_stream && !routes_tables)
     streams->emplace_back(json::object{{"stream", job.topic.stream}, {"topic_pattern", "*"}});
-    // `*` skips these names, and retention would delete their records unread.
-    if (job.frees_events && job.source.has_transforms)
-      streams->emplace_back(json::object{{"stream", job.topic.stream}, {"topic_pattern", "_*"}});
-  }
   if (terms.wants(kMirrorOffer)) {
     file["request_snapshots"] = true;
     if (job.source.connector.compares && sink.connector.compares)

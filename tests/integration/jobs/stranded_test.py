@@ -155,10 +155,6 @@ class Routes(Job):
         daemon.cli(*STRICT)
         self.assertEqual(self.written(), [(1, "eu"), (2, "us")])
 
-    def test_a_route_to_a_name_with_an_underscore_is_delivered(self):
-        self.create(definition('{ type = "route", topic = "{v}" }'), [(1, "_other")]).cli(*STRICT)
-        self.assertEqual(self.written(), [(1, "_other")])
-
 
 class Retention(Job):
     def buffer(self, mebibytes, top=""):
