@@ -127,7 +127,11 @@ Instant SourceWorker::poll_deadline() const {
   constexpr std::chrono::milliseconds kPromptPollWait{50};
   // A source that has finished waits in idle(), which the end of the job can interrupt.
   if (unstored_action_ || !actions_.empty() || *reported_input_ == Input::kFinished) return now();
-  return now() + (now() < prompt_polls_until_ ? kPromptPollWait : kPollWaitMax);
+  if (now() < prompt_polls_until_) return now() + kPromptPollWait;
+  // In a daemon of many job files, the wake-ups of quiet sources take most of the idle CPU time.
+  constexpr std::chrono::seconds kQuietAfter{10};
+  const bool is_quiet = !config().loaded.job_data_dir.empty() && idle_since_ && now() - *idle_since_ > kQuietAfter;
+  return now() + (is_quiet ? 2 * kPollWaitMax : kPollWaitMax);
 }
 
 void SourceWorker::poll_ahead() {
