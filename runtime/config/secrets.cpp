@@ -63,6 +63,12 @@ bool is_address_only(const std::string& text) {
   return RE2::FullMatch(text, kAddress);
 }
 
+// All HTTP headers are declared secret, but these never hold a credential.
+bool is_public_header(const std::string& path) {
+  static const RE2 kHeader(R"((?i).*\.headers\.(content-type|content-encoding|accept|user-agent))");
+  return RE2::FullMatch(path, kHeader);
+}
+
 }  // namespace
 
 bool has_secret_default(const Tree& tree, bool is_secret) {
@@ -100,7 +106,8 @@ void collect_secrets(const Tree& tree, const Schema& schema, const std::string& 
   if (has_secret_default(tree, schema.is_secret)) out.literals.push_back({tree.origin, path});
   if (found.empty()) return;
   out.values.insert(out.values.end(), found.begin(), found.end());
-  if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text)) out.literals.push_back({tree.origin, path});
+  if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text) && !is_public_header(path))
+    out.literals.push_back({tree.origin, path});
 }
 
 void warn_of_literals(const std::string& file, const std::vector<LiteralSecret>& literals, std::vector<Finding>& findings) {

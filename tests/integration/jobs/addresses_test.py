@@ -84,6 +84,10 @@ class Addresses(unittest.TestCase):
                 said = self.check(job("postgres_sink", **settings))
                 self.assertIn(f"the secret `sink.{key}` is in plain text" if key else " 0 warning(s)", said)
 
+    def test_a_content_type_is_no_secret(self):
+        for header, count in ("Content-Type", 0), ("X-Tenant", 1):
+            self.assertIn(f" {count} warning(s)", self.check(job("http_sink", url=f"http://{self.closed}", headers={header: "text/plain"})))
+
     def test_a_failing_job_shows_no_password(self):
         self.enterContext(mock.patch.dict(os.environ, DATABASE_URL=f"postgres://{LOGIN}{self.closed}/db"))
         self.check(job("postgres_sink", url="${env:DATABASE_URL}") + "".join(
