@@ -72,8 +72,8 @@ std::optional<std::string> topic_drift(const StreamConfig& stream, const client:
     remedies.insert(remedy_for_option(key, topic));
   }
   if (differences.empty()) return std::nullopt;
-  return fmt::format("topic {} exists and keeps {}. Topic options in [[streams]] apply only at creation: {}, or correct the definition",
-                     topic, fmt::join(differences, ", "), fmt::join(remedies, " and "));
+  return fmt::format("topic {} exists and keeps {}. Topic options apply only at creation: {}, or correct the definition", topic,
+                     fmt::join(differences, ", "), fmt::join(remedies, " and "));
 }
 
 }  // namespace sluice::config

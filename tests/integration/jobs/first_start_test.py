@@ -151,7 +151,8 @@ class FirstStart(unittest.TestCase):
         for edition in 2, 3:
             self.source(f"INSERT INTO billing.t VALUES ({edition + 1})")
             self.deploy(edition=edition, plugin="postgres_source", tables=["public.t", '"billing".t'], cursor_columns=["id"])
-            self.assertEqual(warnings(self.drain()), [])
+            # The topic was created without the retention of edition 3.
+            self.assertEqual(["sluice topic configure" in text for text in warnings(self.drain())], [True] if edition == 3 else [])
         self.assertEqual(self.target(f"{TABLES}; TABLE t; TABLE billing_t ORDER BY 1"), ["public.billing_t", "public.t", "1", "2", "3", "4"])
 
 

@@ -27,7 +27,8 @@ class Syntax(unittest.TestCase):
 
     def expand(self, text, **options):
         report = json.loads(self.check(text, "--expand", "--json", **options))
-        self.assertEqual(report["findings"], [])
+        # foreign_rows_test.py covers the warning about a new mirror of edition 2.
+        self.assertEqual([found for found in report["findings"] if "keep_existing_rows" not in found["message"]], [])
         return [entry["definition"] for entry in report["expansion"]]
 
     def test_two_addresses_make_a_verified_mirror(self):
