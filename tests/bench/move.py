@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures a whole move between PostgreSQL servers against pgcopydb, and the downtime of a followed one. Checks every result.
 
-Needs /usr/bin/python3 and pgcopydb. docs/benchmarks.md describes the method.
+Needs /usr/bin/python3 and pgcopydb. tests/bench/README.md describes the method.
 """
 import argparse
 import os

@@ -8,7 +8,7 @@
 
 namespace sluice::bench {
 
-// Measures failover, throughput, read-ahead and idle cost of three daemons on this machine. docs/benchmarks.md gives the method.
+// Measures failover, throughput, read-ahead and idle cost of three daemons on this machine. tests/bench/README.md gives the method.
 [[nodiscard]] Result<std::vector<Figure>> run_cluster_bench(const LocalCluster::Options& options);
 
 }  // namespace sluice::bench

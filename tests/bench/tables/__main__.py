@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures Sluice's table jobs beside the tools that their users would run instead, and checks every output.
 
-Needs /usr/bin/python3. docs/benchmarks.md describes the method and the set-up. Files are written below $TMPDIR, which should be on a real disk.
+Needs /usr/bin/python3. tests/bench/README.md describes the method and the set-up.
+Files are written below $TMPDIR, which should be on a real disk.
 """
 import argparse
 import fnmatch
@@ -116,7 +117,7 @@ def main() -> None:
         jobs = [replace(job, peer=BASELINE, aim=1, peer_program="") for job in jobs]
     programs = ["/usr/bin/time", str(PEER_PYTHON), *(job.peer_program for job in jobs if job.peer_program and not options.alone)]
     if missing := [name for name in programs if not shutil.which(name)]:
-        parser.error(f"{missing[0]} is not installed; see docs/benchmarks.md")
+        parser.error(f"{missing[0]} is not installed; see tests/bench/README.md")
     if (parquet := options.build.parent / "parquet/prefix/lib/sluice/lib").is_dir():  # from tests/servers/parquet/install.sh
         os.environ.setdefault("LD_LIBRARY_PATH", str(parquet))
 
