@@ -46,9 +46,9 @@ void Definitions::refresh() {
     if (table.unreadable && !table.lacks_grant && entry.latest)
       table.is_denied = entry.latest->is_denied || entry.latest->has_hidden_columns();
     if (table.has_hidden_columns() && !selection_.has_exclusions({.name = name})) {
-      table.unreadable = {
-          "mysql.table", fmt::format("the user may read only some columns of table {}", name.sql()),
-          fmt::format("Run GRANT SELECT ON {} TO {}, or add the others to `exclude_columns`.", name.sql(), server_.account())};
+      table.unreadable = {"mysql.table", fmt::format("the user may read only some columns of table {}", name.sql()),
+                          fmt::format("Run GRANT SELECT ON {} TO {}{}.", name.sql(), server_.account(),
+                                      selection_.allows_excluded_columns() ? ", or add the others to `exclude_columns`" : "")};
     }
     entry.latest = std::make_shared<Definition>(std::move(table));
     if (!entry.latest->cascades.empty()) refreshed_.push_back(entry.latest);

@@ -35,7 +35,8 @@ debezium::RegexList included_tables(const Settings& settings, bool with_wildcard
 }  // namespace
 
 Selection::Selection(const Settings& settings, Server& server)
-    : database_(server.fold(settings.database)),
+    : is_drop_in_(settings.debezium.drop_in),
+      database_(server.fold(settings.database)),
       filter_(settings.debezium),
       listed_names_(included_tables(settings, /*with_wildcard=*/false)),
       listed_patterns_(included_tables(settings, /*with_wildcard=*/true)) {

@@ -39,11 +39,13 @@ class Selection {
   }
   [[nodiscard]] const std::string& database() const { return database_; }
   [[nodiscard]] bool has_filter() const { return filter_.filters_tables(); }
+  [[nodiscard]] bool allows_excluded_columns() const { return !is_drop_in_; }
 
  private:
   [[nodiscard]] bool is_listed_by_name(const TableName& name) const { return listed_names_.matches(name.database + '.' + name.table); }
   [[nodiscard]] bool entry_applies(std::size_t entry, const TableState& table) const;
 
+  bool is_drop_in_;
   std::string database_;
   debezium::NameFilter filter_;
   debezium::RegexList listed_names_;     // the entries of Debezium's include list whose table part has no wildcard
