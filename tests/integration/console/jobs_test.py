@@ -118,7 +118,7 @@ class NewJob(unittest.TestCase):
         self.assertNotIn(server.env["PGPASSWORD"], shown + daemon.log())
         from_file = self.enterContext(Daemon(BUILD, {"copied": shown.replace("***", "postgres://127.0.0.1/any")}))
         stored = [daemon.get(f"definitions/{key}")["definition"] for key in ("shop_source", "shop_sink")]
-        stored[1]["plugin_config"]["keep_existing_rows"] = True  # the edition's default for the derived mode, which the loader adds
+        stored[1]["plugin_config"] |= {"keep_existing_rows": True, "keep_types": True}  # the edition's defaults for the derived mode, which the loader adds
         self.assertCountEqual([row["definition"] for row in json.loads(from_file.command("check", "--expand", "--json"))["expansion"]], stored)
         self.choose(daemon, "random_source", "null_sink")
         page.see("the name 'shop' is in use")
