@@ -79,7 +79,7 @@ Result<std::shared_ptr<JobSetBackend::Job>> JobSetBackend::open_job(const config
   recovery.no_witness.reset();  // the daemon's own log has reported it
   log_recovery(recovery, logging::Logger());
 
-  const auto job = std::make_shared<Job>(std::move(opened), loaded.job_data_dir);
+  auto job = std::make_shared<Job>(std::move(opened), loaded.job_data_dir);
   if (!daemon_.secrets_key_file.empty()) SLUICE_CHECK(definitions::reencrypt_store(*job->native, daemon_.secret_keys));
   const store::LogTable::Log added = table_.add(fmt::format("the job `{}`", loaded.job), {job, job->native.get()});
   job->number = added->number();
