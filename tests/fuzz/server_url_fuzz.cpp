@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <cstdlib>
 #include <string_view>
+#include <tuple>
 
 #include <boost/json.hpp>
 
@@ -12,11 +13,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   namespace config = sluice::config;
   const auto url = config::split_server_url(std::string_view(reinterpret_cast<const char*>(data), size));
   if (!url) return 0;
-  (void)config::check_url_parts(*url);
+  std::ignore = config::check_url_parts(*url);
   config::UrlPlaceholders placeholders("x", *url, 1, "");
   boost::json::value settings =
       boost::json::array{"{url}", "{query.a}", "{user}{path}", "{password}", "{port}", "{host}", "{addresses}", "{mysql_tls}"};
-  (void)placeholders.fill(settings);
+  std::ignore = placeholders.fill(settings);
   (void)placeholders.ignored_part();
 
   // The URL without its password names the same server.
