@@ -214,6 +214,8 @@ def main() -> int:
     if arguments.command == "run":
         deadline = None if arguments.start_within is None else int(time.time()) + arguments.start_within
         chosen = [suites[name] for name in arguments.suites]
+        if deadline is not None and arguments.part == "core":
+            random.Random(os.environ.get("SLUICE_TEST_SEED", "")).shuffle(chosen)  # other commits leave out other suites
         set_up(chosen, arguments.part, deadline)
         registered = registered_tests(arguments.build, "-LE", "^job$")  # a quick job repeats one case of another test
         tests = {name: test for suite in chosen for check in suite.checks(arguments.part) for name, test in resolve(check, registered).items()}
