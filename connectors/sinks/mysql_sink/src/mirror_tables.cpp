@@ -194,6 +194,13 @@ bool MirrorTables::is_empty(const TargetName& target) {
   return sql_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
 }
 
+bool MirrorTables::has_foreign_rows(const TargetName& target, const cdc::TableInfo& /*info*/) {
+  if (inspect(target).identity.empty()) return false;
+  if (!ddl_.is_first_use(target.table)) return !is_empty(target);
+  // This record may alter the table next, which a read in the session would block.
+  return !ddl_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
+}
+
 void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
   if (info.publication.find(database_) == std::string::npos || (!settings_.table.empty() && target.table != info.name)) return;
   throw ConfigError(

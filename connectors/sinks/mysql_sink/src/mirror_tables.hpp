@@ -35,6 +35,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
+  [[nodiscard]] bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) override;
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
