@@ -20,10 +20,12 @@ void complete_envelope(Schema& schema, JsonValue event) {
   // Other databases have text in some of these.
   if (connector == "postgresql" || connector == "mysql" || connector == "mariadb") {
     const ColumnId parent = schema.member(kRoot, "source");
-    for (const char* name : {"txId", "lsn", "xmin", "origin_lsn", "thread"}) {
+    const auto declare_if_null = [&](const char* name, TypeKind kind) {
       if (source[name].is_null() && schema[parent].type == TypeKind::kStruct)
-        schema.declare(schema.member(parent, name), Type{.kind = TypeKind::kInt64}, Origin::kInferred);
-    }
+        schema.declare(schema.member(parent, name), Type{.kind = kind}, Origin::kInferred);
+    };
+    for (const char* name : {"txId", "lsn", "xmin", "origin_lsn", "thread"}) declare_if_null(name, TypeKind::kInt64);
+    for (const char* name : {"gtid", "query", "sequence"}) declare_if_null(name, TypeKind::kString);
     if (source["commit_lsn"].exists() && source["index"].exists())
       schema.declare(schema.member(kRoot, "unchanged"), "list<string>", Origin::kInferred);
   }
