@@ -30,6 +30,7 @@ struct CopyOptions {
   std::string query{};
   bool spreadsheet = false;
   bool fresh = false;
+  int jobs = 4;  // the most connections that work at once on each database
   std::filesystem::path save{};
   std::vector<std::string> source_settings{};  // KEY=VALUE
   std::vector<std::string> destination_settings{};
