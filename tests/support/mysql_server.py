@@ -94,3 +94,18 @@ class MysqlServer(Server):
     def login(self, database: str) -> dict[str, Any]:
         """The connection keys of a connector."""
         return {"host": "127.0.0.1", "port": self.port, "username": "sluice", "password": PASSWORD, "database": database}
+
+
+class HostedMysql(MysqlServer):
+    """MySQL with the settings of Azure, DigitalOcean and Aiven. The user `sluice` may read the binary log, and use only its own databases."""
+
+    def __init__(self, directory: Path, flavor: str = FLAVOR, options: Sequence[str] = ()) -> None:
+        super().__init__(directory, "8.4" if flavor == "mariadb" else flavor, ["--lower-case-table-names=1", "--sql-require-primary-key=ON", *options])
+
+    def provision(self) -> None:
+        self.sql(f"SET sql_log_bin = 0; CREATE USER sluice IDENTIFIED BY '{PASSWORD}'; GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO sluice")
+
+    def create_database(self, name: str) -> str:
+        """Returns the URL of its owner, `sluice`."""
+        self.sql(f"CREATE DATABASE {name}; GRANT ALL ON {name}.* TO sluice")
+        return f"mysql://sluice:{PASSWORD}@127.0.0.1:{self.port}/{name}"

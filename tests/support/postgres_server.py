@@ -14,6 +14,7 @@ import tempfile
 from pathlib import Path
 from typing import Self
 
+from tests.support.certificates import write_certificate
 from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
@@ -121,6 +122,29 @@ class Postgres:
             if "does not exist" not in str(error):
                 raise
             return "missing"
+
+
+class HostedPostgres(Postgres):
+    """Set up as a provider's server is. The user `app` is no superuser and must use TLS. The role `anon` gets every right on new tables."""
+
+    def create_data(self) -> None:
+        super().create_data()
+        self.ca, key = self.directory / "data/server.crt", self.directory / "data/server.key"
+        write_certificate(self.ca, key, "localhost", hosts="IP:127.0.0.1,DNS:localhost")
+        shutil.chown(key, self.directory.stat().st_uid)
+        (self.directory / "data/pg_hba.conf").write_text("host all postgres all scram-sha-256\nhostssl all all all scram-sha-256\n")
+        self.settings["ssl"] = "on"
+
+    def __enter__(self) -> Self:
+        super().__enter__().sql("postgres", f"CREATE ROLE anon; CREATE ROLE app LOGIN REPLICATION PASSWORD '{self.env['PGPASSWORD']}'")
+        return self
+
+    def create_database(self, name: str) -> str:
+        """Returns the URL of its owner, `app`. `sql` takes that URL in place of a name."""
+        self.sql("postgres", f"""CREATE DATABASE {name} OWNER app;\n\\connect {name}
+            ALTER DEFAULT PRIVILEGES FOR ROLE app IN SCHEMA public GRANT ALL ON TABLES TO anon;
+            ALTER DEFAULT PRIVILEGES FOR ROLE app IN SCHEMA public GRANT ALL ON SEQUENCES TO anon""")
+        return self.uri(name).replace("//postgres:", "//app:") + f"?sslmode=verify-full&sslrootcert={self.ca}"
 
 
 class Standby(Postgres):
