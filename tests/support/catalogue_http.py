@@ -33,6 +33,7 @@ class Nginx(Server):
     """Serves `locations` with basic authentication on `port`, and with mutual TLS on `tls_port`."""
 
     locations: str
+    other_servers = ""
 
     def prepare(self) -> None:
         self.tls_port = reserve_port()
@@ -51,6 +52,7 @@ class Nginx(Server):
                     auth_basic test; auth_basic_user_file users;
                     {self.locations}
                 }}
+                {self.other_servers}
             }}""")
 
     def command(self) -> list[object]:

@@ -1,65 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-"""elasticsearch_sink against OpenSearch. The minimal distribution has no security plugin, so nginx adds TLS and authentication."""
+"""elasticsearch_sink against OpenSearch or Elasticsearch."""
 import json
-import os
-import shutil
-import sys
 
 from tests.servers.mirror_source import check_migrations, check_mirror
+from tests.servers.opensearch.servers import Server
 from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event, reload
-from tests.support import catalogue, server
+from tests.support import catalogue
 from tests.support.catalogue import WRONG_PASSWORD, ndjson, run, timed
-from tests.support.catalogue_http import Nginx, installed, login, request
-from tests.support.ports import reserve_port
+from tests.support.catalogue_http import Nginx, login, request
 from tests.support.postgres_server import Postgres
-
-
-class Server(server.Server):
-    request_limit = "6mb"
-
-    def prepare(self):
-        self.url = f"http://127.0.0.1:{self.port}"
-        for name in ("config", "nginx", "tmp"):
-            (self.directory / name).mkdir()
-        (self.directory / "config/log4j2.properties").write_text(
-            "appender.out.type = Console\nappender.out.name = out\nrootLogger.level = warn\nrootLogger.appenderRef.out.ref = out\n")
-        (self.directory / "config/opensearch.yml").write_text(json.dumps({
-            "network.host": "127.0.0.1", "http.port": self.port, "transport.port": reserve_port(), "discovery.type": "single-node",
-            "path.data": str(self.directory / "data"), "path.logs": str(self.directory / "logs"), "http.max_content_length": self.request_limit,
-            "cluster.routing.allocation.disk.threshold_enabled": False, "bootstrap.system_call_filter": False,
-            "indices.breaker.total.use_real_memory": False}))
-        self.proxy = Nginx(self.directory / "nginx")
-        self.proxy.tls = self.tls
-        self.proxy.locations = f"location / {{ proxy_pass {self.url}; }}"
-        self.proxy.prepare()
-        shutil.copytree(installed("opensearch-2.19.1", "opensearch"), self.directory / "home")
-        self.as_user = []
-        if os.geteuid() == 0:  # OpenSearch does not run as root
-            run("chown", "-R", "nobody", self.directory)
-            self.as_user = ["setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "--pdeathsig=KILL"]
-
-    def command(self):
-        home = self.directory / "home"
-        quick_start = ["-XX:TieredStopAtLevel=1"] if sys.argv[0].endswith("_test.py") else []
-        return [*self.as_user, "java", "-Xms512m", "-Xmx512m", "-XX:+UseSerialGC", "-Xverify:none", *quick_start, "-Djava.security.manager=allow",
-                "-Dlog4j2.disable.jmx=true", f"-Djava.io.tmpdir={self.directory}/tmp", f"-Dopensearch.path.home={home}",
-                f"-Dopensearch.path.conf={self.directory}/config", "-Dopensearch.distribution.type=zip", "-cp", f"{home}/lib/*",
-                "org.opensearch.bootstrap.OpenSearch"]
-
-    def probe(self):
-        request("GET", f"{self.url}/_cluster/health?wait_for_status=yellow")
-
-    def start(self):
-        super().start()
-        self.proxy.start()
-
-    def stop(self, how=None):
-        super().stop(how)
-        self.proxy.stop(how)
 
 
 class Sink(TrackedMirrorTests, catalogue.SinkCase):
     plugin, bulk_client, bench_rows = "elasticsearch_sink", "`curl` to `_bulk`, 5,000 documents each", 200_000
+    server: Server
     duplicates = False
     poison = {"payload": '{"id": "not a number"}'}
 

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs OpenSearch's minimal distribution from Maven Central into the user's cache. Safe to run again.
+# install.sh [elasticsearch]: installs the minimal distribution of OpenSearch or Elasticsearch from Maven Central into the user's cache.
+# Safe to run again.
 set -euo pipefail
 
-version=2.19.1 # also named in adapter.py
-target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/opensearch-$version
+product=${1:-opensearch}
+declare -A versions=([opensearch]=2.19.1 [elasticsearch]=8.19.0) # also named in servers.py
+version=${versions[$product]}
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/$product-$version
 
 "$(dirname "$0")/../unpack-deb.sh" nginx
 if ! command -v mvn >/dev/null; then
@@ -18,8 +21,8 @@ if [[ ! -d $target ]]; then
   cd "$staging"
   MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums \
     org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -DoutputDirectory="$staging" \
-    -Dartifact=org.opensearch.distribution.integ-test-zip:opensearch:$version:zip
-  python3 -m zipfile --extract opensearch-$version.zip .
-  mv -T opensearch-$version "$target"
+    -Dartifact="org.$product.distribution.integ-test-zip:$product:$version:zip"
+  python3 -m zipfile --extract "$product-$version.zip" .
+  mv -T "$product-$version" "$target"
 fi
-echo "OpenSearch is in $target"
+echo "$product is in $target"
