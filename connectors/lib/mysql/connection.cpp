@@ -6,9 +6,13 @@
 #include <mysqld_error.h>
 #include <poll.h>
 
+#include <algorithm>
 #include <bit>
 #include <cerrno>
 #include <chrono>
+#include <iterator>
+
+#include "connectors/lib/mysql/read_ahead.hpp"
 
 namespace sluice::mysql {
 namespace {
@@ -86,24 +90,32 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
 Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault)
     : Connection(settings, context, is_record_fault, LoginOnly{}) {
   // A server can ignore the character set of the handshake.
-  query(fmt::format(
+  const std::string setup = fmt::format(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
       "autocommit = 1, completion_type = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1, "
       "sql_buffer_result = 0, sql_auto_is_null = 0, sql_quote_show_create = 1, wait_timeout = {0}, net_read_timeout = {0}, "
       "net_write_timeout = {0} {1}",
-      kIdleSeconds, is_mariadb() ? kMariadbLimitsOff : kMysqlLimitsOff));
-  max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
-  start_watch(settings);
+      kIdleSeconds, is_mariadb() ? kMariadbLimitsOff : kMysqlLimitsOff);
+  const std::string lock = fmt::format("'sluice_session_{:x}'", sql::new_session_token());
+  // A proxy that makes up the id at login may spread the statements over several sessions, and interprets KILL itself.
+  const std::vector<Result> results =
+      query_all({setup, "SELECT @@max_allowed_packet, @@lower_case_table_names", fmt::format("SELECT {}", identity_expression(*this)),
+                 fmt::format("SELECT CONNECTION_ID() = {} AND GET_LOCK({}, 0)", mysql_thread_id(handle_.get()), lock)});
+  results[0].check();
+  max_statement_bytes_ = std::stoull(results[1].value().at(0).at(0)) - kPacketOverhead;
+  folds_names_ = results[1].rows[0].at(1) != "0";
+  identity_ = results[2];
+  if (identity_.error || results[3].error || results[3].rows.at(0).at(0) != "1") {
+    watch_->disable();
+  } else {
+    start_watch(settings, lock);
+  }
 }
 
-void Connection::start_watch(const ConnectionConfig& settings) {
+void Connection::start_watch(const ConnectionConfig& settings, const std::string& lock) {
   const sql::Query own = std::bind_front(first_cell, std::ref(*this));
-  const std::string lock = fmt::format("'sluice_session_{:x}'", sql::new_session_token());
   const auto id = mysql_thread_id(handle_.get());
-  // A proxy that makes up the id at login may spread the statements over several sessions, and interprets KILL itself.
-  const std::string server =
-      own(fmt::format("SELECT IF(CONNECTION_ID() = {} AND GET_LOCK({}, 0), {}, '')", id, lock, identity_expression(*this)));
-  if (server.empty()) return watch_->disable();
+  const std::string server = server_identity();
   sql::ServerSession session{
       .owner = fmt::format("{} {}", context_.connector_key(), server),
       .state_query = fmt::format(
@@ -123,7 +135,7 @@ void Connection::start_watch(const ConnectionConfig& settings) {
 
 // Freeing an open cursor would read all its remaining rows.
 Connection::~Connection() {
-  if (cursor_) interrupt();
+  if (cursor_ || !sent_selects_.empty()) interrupt();
 }
 
 bool Connection::try_login(const ConnectionConfig& settings, bool asks_for_tls) {
@@ -132,7 +144,7 @@ bool Connection::try_login(const ConnectionConfig& settings, bool asks_for_tls) 
   set_options(settings, asks_for_tls);
   const CancellableCall call(context_, watch_.get());
   return mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
-                            settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) != nullptr;
+                            settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS | CLIENT_MULTI_STATEMENTS) != nullptr;
 }
 
 void Connection::log_in(const ConnectionConfig& settings) {
@@ -200,16 +212,107 @@ void Connection::throw_error(std::string hint) const {
   throw ServerError(text, code, mysql_sqlstate(handle_.get()), std::move(hint));
 }
 
+void Connection::check_size(std::string_view sql) {
+  if (sql.size() <= max_statement_bytes_) return;
+  refused_statement_ = true;
+  throw RecordError(
+      "mysql.record", fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()),
+      {.hint = fmt::format("Run SET GLOBAL max_allowed_packet = {} on the target.", std::bit_ceil(sql.size() + kPacketOverhead))});
+}
+
+void Connection::allow_several_statements(bool allows) {
+  if (allows == allows_several_ || (handle_->server_capabilities & CLIENT_MULTI_STATEMENTS) == 0) return;
+  if (mysql_set_server_option(handle_.get(), allows ? MYSQL_OPTION_MULTI_STATEMENTS_ON : MYSQL_OPTION_MULTI_STATEMENTS_OFF) != 0)
+    throw_error();
+  allows_several_ = allows;
+}
+
+void Connection::discard_results() {
+  sent_selects_.clear();
+  cursor_.reset();
+  while (mysql_more_results(handle_.get()) != 0 && mysql_next_result(handle_.get()) == 0)
+    mysql_free_result(mysql_use_result(handle_.get()));
+}
+
+// Only the server can tell whether a semicolon in a user's query or expression ends the statement.
+void Connection::send_one(std::string_view sql) {
+  discard_results();
+  if (sql::has_character(sql, ';')) allow_several_statements(false);
+  if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
+}
+
+std::size_t Connection::send_several(std::span<const std::string> statements) {
+  discard_results();
+  check_size(statements.front());
+  const std::size_t count_max = (handle_->server_capabilities & CLIENT_MULTI_STATEMENTS) != 0 ? kRequestStatementsMax : 1;
+  std::string joined;
+  std::size_t count = 0;
+  for (const std::string& statement : statements) {
+    if (count == count_max || joined.size() + statement.size() >= std::min(kRequestBytesMax, max_statement_bytes_)) break;
+    sql::append_item(joined, statement, ";");
+    ++count;
+  }
+  if (count > 1) allow_several_statements(true);
+  const std::string& request = count == 0 ? statements.front() : joined;
+  if (mysql_real_query(handle_.get(), request.data(), request.size()) != 0) throw_error();
+  return std::max<std::size_t>(count, 1);
+}
+
+void Connection::next_result() {
+  const int status = mysql_next_result(handle_.get());
+  if (status > 0) throw_error();
+  if (status < 0) throw ConnectorError("mysql.connection", "the server sent fewer results than the request had statements");
+}
+
+std::vector<Connection::Result> Connection::query_until_error(std::span<const std::string> statements) {
+  std::vector<Result> results;
+  try {
+    for (std::size_t sent = 0; results.size() < statements.size();) {
+      context_.throw_if_cancelled();
+      const CancellableCall call(context_, watch_.get());
+      for (sent += send_several(statements.subspan(sent));; next_result()) {
+        Rows rows = read_rows(nullptr);
+        results.push_back({.rows = std::move(rows), .matched_rows = matched_rows()});
+        if (results.size() == sent) break;
+      }
+      if (mysql_more_results(handle_.get()) != 0)
+        throw ConnectorError("mysql.connection", "the server sent more results than the request had statements");
+    }
+  } catch (const ServerError&) {
+    results.push_back({.error = std::current_exception()});
+  } catch (const RecordError&) {
+    results.push_back({.error = std::current_exception()});
+  }
+  return results;
+}
+
+std::vector<Connection::Result> Connection::query_together(const Statements& statements) {
+  std::vector<Result> results = query_until_error(statements);
+  if (!results.empty()) results.back().check();
+  return results;
+}
+
+std::vector<Connection::Result> Connection::query_all(const Statements& statements) {
+  std::vector<Result> results;
+  while (results.size() < statements.size())
+    std::ranges::move(query_until_error(std::span(statements).subspan(results.size())), std::back_inserter(results));
+  return results;
+}
+
+Connection::Rows Connection::query(std::string_view sql) {
+  const Result* const known = read_ahead_ == nullptr ? nullptr : read_ahead_->find(sql);
+  return known != nullptr ? known->value() : query(sql, nullptr);
+}
+
 Connection::Rows Connection::query(std::string_view sql, std::vector<std::string>* names) {
   context_.throw_if_cancelled();
-  if (sql.size() > max_statement_bytes_) {
-    refused_statement_ = true;
-    throw RecordError(
-        "mysql.record", fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()),
-        {.hint = fmt::format("Run SET GLOBAL max_allowed_packet = {} on the target.", std::bit_ceil(sql.size() + kPacketOverhead))});
-  }
+  check_size(sql);
   const CancellableCall call(context_, watch_.get());
-  if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
+  send_one(sql);
+  return read_rows(names);
+}
+
+Connection::Rows Connection::read_rows(std::vector<std::string>* names) {
   Rows rows;
   if (mysql_field_count(handle_.get()) == 0) return rows;
   const std::unique_ptr<MYSQL_RES, void (*)(MYSQL_RES*)> result(mysql_store_result(handle_.get()), mysql_free_result);
@@ -247,7 +350,25 @@ void Connection::open_cursor(std::string_view sql) {
   context_.throw_if_cancelled();
   const CancellableCall call(context_, watch_.get());
   cursor_.reset();
-  if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
+  // The server runs no statement after one that has failed.
+  if (has_sent(sql) && mysql_more_results(handle_.get()) != 0) {
+    sent_selects_.pop_front();
+    next_result();
+  } else {
+    send_one(sql);
+  }
+  start_cursor();
+}
+
+void Connection::open_cursors(const Statements& selects) {
+  context_.throw_if_cancelled();
+  const CancellableCall call(context_, watch_.get());
+  const auto sent = std::span(selects).first(send_several(selects));
+  sent_selects_.assign(sent.begin() + 1, sent.end());
+  start_cursor();
+}
+
+void Connection::start_cursor() {
   cursor_.reset(mysql_use_result(handle_.get()));
   if (!cursor_) throw_error();
   row_.resize(mysql_num_fields(cursor_.get()));
@@ -270,6 +391,7 @@ Connection::Values Connection::next_row() {
 void Connection::call(const std::function<void(MYSQL*)>& work) {
   context_.throw_if_cancelled();
   const CancellableCall cancellable(context_, watch_.get());
+  if (!sent_selects_.empty()) discard_results();
   work(handle_.get());
 }
 
@@ -285,10 +407,6 @@ std::string_view Connection::read_packet() {
   const auto size = mysql_net_read_packet(handle_.get());
   if (static_cast<std::uint32_t>(size) == UINT32_MAX) throw_error();
   return {reinterpret_cast<const char*>(handle_->net.read_pos), size};
-}
-
-std::string Connection::server_identity() {
-  return query(fmt::format("SELECT {}", identity_expression(*this))).at(0).at(0);
 }
 
 void Connection::append_literal(std::string_view text, std::string& sql) const {

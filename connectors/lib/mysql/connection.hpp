@@ -4,6 +4,8 @@
 #include <mysql.h>
 
 #include <array>
+#include <deque>
+#include <exception>
 #include <functional>
 #include <map>
 #include <memory>
@@ -102,12 +104,32 @@ class ServerError : public ConnectorError {
   std::string sqlstate_;
 };
 
+class ReadAhead;
+using Statements = std::vector<std::string>;
+
 // A session in utf8mb4, UTC and strict mode, without the server's limits on statements. Cancellation interrupts every wait except a DNS
 // lookup and a login over TLS.
 class Connection {
  public:
   using Rows = std::vector<std::vector<std::string>>;  // NULL reads as ""
   using ErrorFilter = bool (*)(unsigned code, std::string_view sqlstate);
+  struct Result {
+    Rows rows = {};
+    std::uint64_t matched_rows = 0;
+    std::exception_ptr error = {};  // a ServerError or RecordError
+
+    void check() const {
+      if (error) std::rethrow_exception(error);
+    }
+    [[nodiscard]] const Rows& value() const {
+      check();
+      return rows;
+    }
+  };
+
+  // The limits of one request with several statements. The server keeps memory for each statement until the request ends.
+  static constexpr std::size_t kRequestBytesMax = 1U << 20U;
+  static constexpr std::size_t kRequestStatementsMax = 1000;
 
   Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault = nullptr);
   Connection(const Connection&) = delete;
@@ -115,7 +137,15 @@ class Connection {
   ~Connection();
 
   // Throws RecordError if the statement is too large or `is_record_fault` accepts the error, and ConnectorError otherwise.
-  Rows query(std::string_view sql) { return query(sql, nullptr); }
+  // The server refuses a second statement in the text.
+  Rows query(std::string_view sql);
+  // Sends statements together, in as few requests as the limits allow. None runs after one has failed, so only the last result can have an
+  // error. The statements must have no SQL from outside, only quoted names and literals.
+  [[nodiscard]] std::vector<Result> query_until_error(std::span<const std::string> statements);
+  // The same, but throws that error.
+  std::vector<Result> query_together(const Statements& statements);
+  // The same, but goes on after each error, with another request.
+  [[nodiscard]] std::vector<Result> query_all(const Statements& statements);
   // For results whose columns differ between versions.
   using NamedRow = std::map<std::string, std::string>;
   [[nodiscard]] std::vector<NamedRow> query_named(std::string_view sql);
@@ -124,7 +154,11 @@ class Connection {
   void stream(std::string_view sql, const std::function<void(Values)>& receive);
   // Starts a SELECT whose rows next_row returns. The connection takes no other statement until the last row has been read.
   void open_cursor(std::string_view sql);
-  // The columns of that SELECT. Valid until its last row has been read.
+  // Starts the first SELECT, and sends later ones with it, so that open_cursor needs no round trip for them in this order. Any other
+  // statement first reads and discards their rows.
+  void open_cursors(const Statements& selects);
+  [[nodiscard]] bool has_sent(std::string_view select) const { return !sent_selects_.empty() && sent_selects_.front() == select; }
+  // The columns of the open SELECT. Valid until its last row has been read.
   [[nodiscard]] std::span<const MYSQL_FIELD> cursor_fields() const { return {mysql_fetch_fields(cursor_.get()), row_.size()}; }
   // Empty after the last row. Valid until the next call.
   [[nodiscard]] Values next_row();
@@ -142,7 +176,9 @@ class Connection {
   // The server's collation that compares bytes and does not pad.
   [[nodiscard]] std::string_view exact_collation() const { return is_mariadb() ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin"; }
   // Differs between any two running servers.
-  [[nodiscard]] std::string server_identity();
+  [[nodiscard]] std::string server_identity() const { return identity_.value().at(0).at(0); }
+  // Whether the server has lower_case_table_names.
+  [[nodiscard]] bool folds_names() const { return folds_names_; }
   [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
   [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
   // Whether a statement has been too large and the server's limit has been raised since. Only a new connection gets that limit.
@@ -153,6 +189,8 @@ class Connection {
   [[nodiscard]] std::string literal(std::string_view text) const;
 
  private:
+  friend class ReadAhead;
+
   struct Close {
     void operator()(MYSQL* handle) const { mysql_close(handle); }
     void operator()(MYSQL_RES* result) const { mysql_free_result(result); }
@@ -161,11 +199,20 @@ class Connection {
   struct LoginOnly {};
 
   Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault, LoginOnly /*tag*/);
-  void start_watch(const ConnectionConfig& settings);
+  void start_watch(const ConnectionConfig& settings, const std::string& lock);
   void set_options(const ConnectionConfig& settings, bool asks_for_tls);
   [[nodiscard]] bool try_login(const ConnectionConfig& settings, bool asks_for_tls);
   void log_in(const ConnectionConfig& settings);
   Rows query(std::string_view sql, std::vector<std::string>* names);
+  void check_size(std::string_view sql);
+  // These run inside a cancellable call. send_several returns how many of the statements have fitted into the request.
+  void send_one(std::string_view sql);
+  [[nodiscard]] std::size_t send_several(std::span<const std::string> statements);
+  void allow_several_statements(bool allows);
+  void next_result();
+  [[nodiscard]] Rows read_rows(std::vector<std::string>* names);
+  void start_cursor();
+  void discard_results();
   [[noreturn]] void throw_error(std::string hint = {}) const;
 
   const Context& context_;
@@ -178,6 +225,11 @@ class Connection {
   std::vector<std::optional<std::string_view>> row_;
   std::size_t max_statement_bytes_ = SIZE_MAX;
   bool refused_statement_ = false;
+  bool allows_several_ = true;
+  bool folds_names_ = false;
+  Result identity_;
+  std::deque<std::string> sent_selects_;   // whose results follow that of cursor_
+  const ReadAhead* read_ahead_ = nullptr;  // the innermost
 };
 
 [[nodiscard]] inline std::string quote_name(std::string_view name) {

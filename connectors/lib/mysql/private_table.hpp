@@ -19,6 +19,9 @@ struct PrivateTable {
   bool is_shared = false;        // other workers and connectors use it too, so it may exist
 };
 
+// Whether the server has refused a table for sql_require_primary_key, or MariaDB's innodb_force_primary_key.
+[[nodiscard]] bool needs_primary_key(const ServerError& error);
+
 // The table is transactional, stores any Unicode text, and has a primary key, which some servers require. Throws ConnectorError if a shared
 // table exists and is not transactional.
 void create_private_table(Connection& sql, const PrivateTable& table);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
 
@@ -50,15 +51,29 @@ void describe_values(Column& column, const ColumnType& type, std::string_view co
 
 }  // namespace
 
+Statements Table::queries(const Connection& sql, std::string_view name, Use use) {
+  const std::string quoted = quote_name(name);
+  Statements asked{"SHOW CREATE TABLE " + quoted, "SHOW FULL COLUMNS FROM " + quoted,
+                   "SHOW INDEX FROM " + quoted + " WHERE Non_unique = 0"};
+  if (use == Use::kRead) return asked;
+  asked.push_back(
+      "SELECT 1 FROM information_schema.tables JOIN information_schema.engines USING (engine) "
+      "WHERE transactions = 'YES' AND table_schema = DATABASE() AND table_name = " +
+      sql.literal(name));
+  return asked;
+}
+
 Table::Table(Connection& sql, std::string_view name, Use use) : name_(name), quoted_(quote_name(name)) {
+  const Statements asked = queries(sql, name, use);
+  const ReadAhead ahead(sql, asked);
   try {
-    create_ = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
+    create_ = sql.query(asked[0]).at(0).at(1);
   } catch (const ServerError& error) {
     // Grants on columns suffice for reading, but not for this statement.
     if (use == Use::kWrite || error.number() != ER_TABLEACCESS_DENIED_ERROR) throw;
   }
   // Field, Type, Collation, Null, Key, Default, Extra, Privileges, Comment
-  for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
+  for (const auto& row : sql.query(asked[1])) {
     const bool generated = row.at(6).find(" GENERATED") != std::string::npos;
     Definition column{.column = {.name = row[0], .quoted = quote_name(row[0]), .generated = generated, .is_key = row[4] == "PRI"},
                       .type = ColumnType::parse(row[1]),
@@ -75,18 +90,14 @@ Table::Table(Connection& sql, std::string_view name, Use use) : name_(name), quo
   }
   for (auto& [lower_name, each] : columns_) each.column.originals = find(values::original_column(each.column.name));
   // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. An index on a prefix matches no key.
-  for (const auto& row : sql.query("SHOW INDEX FROM " + quoted_ + " WHERE Non_unique = 0")) {
+  for (const auto& row : sql.query(asked[2])) {
     unique_indexes_[row.at(2)].insert(row.at(7).empty() ? find(row.at(4)) : nullptr);
   }
   if (const auto key = unique_indexes_.find("PRIMARY"); key != unique_indexes_.end() && !key->second.contains(nullptr)) {
     for (const Column* const part : key->second) key_names_.push_back(part->name);
   }
   if (use == Use::kRead) return;
-  const auto transactional = sql.query(
-      "SELECT 1 FROM information_schema.tables JOIN information_schema.engines USING (engine) "
-      "WHERE transactions = 'YES' AND table_schema = DATABASE() AND table_name = " +
-      sql.literal(name));
-  if (transactional.empty()) {
+  if (sql.query(asked[3]).empty()) {
     throw ConnectorError("mysql.setup", quoted_ + " is not a transactional table", {.hint = "Use a table with ENGINE=InnoDB."});
   }
 }

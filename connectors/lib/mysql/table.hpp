@@ -35,6 +35,8 @@ class Table final : public sql::PlannedTable {
   Table(Connection& sql, std::string_view name, Use use = Use::kWrite);
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
+  // What the constructor asks the server, for a ReadAhead.
+  [[nodiscard]] static Statements queries(const Connection& sql, std::string_view name, Use use = Use::kWrite);
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const std::string& quoted() const { return quoted_; }
