@@ -35,7 +35,7 @@ ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Cont
     : sql_(sql), settings_(settings), context_(context) {
   if (settings.mode != Mode::kCdc && !settings.create_tables) return;
   exact_collation_ = sql.exact_collation();
-  folds_names_ = sql.query("SELECT @@lower_case_table_names").at(0).at(0) != "0";
+  folds_names_ = sql.folds_names();
 }
 
 const Table& ChangeWriter::table(std::string_view name) {
@@ -48,6 +48,7 @@ std::string ChangeWriter::target_name(std::string_view schema, std::string_view 
   const bool qualified = settings_.table.empty() && !schema.empty() && schema != "public";
   std::string name = qualified ? fmt::format("{}_{}", schema, table) : std::string(table);
   if (!folds_names_) return shorten(std::move(name));
+  if (std::ranges::all_of(name, [](unsigned char c) { return c < 0x80U; })) return shorten(lower_case(name));
   std::string& folded = folded_names_[name];
   if (folded.empty()) folded = shorten(sql_.query(fmt::format("SELECT LOWER({})", sql_.literal(name))).at(0).at(0));
   return folded;

@@ -14,6 +14,10 @@
 
 namespace sluice::mysql_sink {
 
+// For a server that requires primary keys.
+inline constexpr const char* kKeylessSourceHint =
+    "Give the source's table a primary key, or create the target's table with an additional AUTO_INCREMENT key.";
+
 // Matches the fields of a change with the columns of its table, and writes it. Caches the definitions of tables.
 class ChangeWriter {
  public:

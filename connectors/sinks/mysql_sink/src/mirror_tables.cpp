@@ -144,6 +144,7 @@ std::string MirrorTables::cure(const OutcomeError& error) const {
       {ER_TABLEACCESS_DENIED_ERROR, "Grant the sink's user that privilege on the database."},
       {ER_LOCK_WAIT_TIMEOUT, "End the transaction that locks the table at the target."}};
   const auto* const response = dynamic_cast<const mysql::ServerError*>(&error);
+  if (response != nullptr && mysql::needs_primary_key(*response)) return kKeylessSourceHint;
   const auto found = response == nullptr ? kCures.end() : kCures.find(response->number());
   return found == kCures.end() ? "" : std::string(found->second);
 }

@@ -10,6 +10,7 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/mysql/private_table.hpp"
 #include "connectors/lib/sql/column_options.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "schema_plan.hpp"
@@ -185,6 +186,13 @@ void RowTables::adapt(const RowChange& change, const sql::RowSource& source) {
       if (ddl.empty()) break;
       sql_.query(ddl);
     }
+  } catch (const mysql::ServerError& error) {
+    release();
+    if (!mysql::needs_primary_key(error)) throw;
+    throw ConnectorError("mysql.setup", fmt::format("the server requires a primary key for table {}", quote_name(change.table)),
+                         {.hint = settings_.mode == Mode::kCdc
+                                      ? kKeylessSourceHint
+                                      : R"(Set `mode = "upsert"` and `key_columns`, or create the table with an AUTO_INCREMENT key.)"});
   } catch (const OutcomeError&) {
     release();
     throw;

@@ -195,8 +195,14 @@ void TableLoad::create_staging(const LoadedTable& table, const Plan& plan) {
 void TableLoad::create(const std::string& name, const Plan& plan) {
   std::string columns;
   for (const std::string& definition : new_definitions({}, plan)) sql::append_item(columns, definition);
-  sql_.query(fmt::format("CREATE TABLE {} {} COLLATE={}", quote_name(name), table_definition(columns, list(key_of(plan))),
-                         sql_.exact_collation()));
+  try {
+    sql_.query(fmt::format("CREATE TABLE {} {} COLLATE={}", quote_name(name), table_definition(columns, list(key_of(plan))),
+                           sql_.exact_collation()));
+  } catch (const mysql::ServerError& error) {
+    if (!mysql::needs_primary_key(error)) throw;
+    sql::refuse_load(fmt::format("the server requires a primary key for the new table {}", target()),
+                     "Pass --key COLUMN, or create the table with an AUTO_INCREMENT key.");
+  }
 }
 
 void TableLoad::alter(const std::string& name, const LoadedTable& table, const Plan& plan) {
