@@ -11,6 +11,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/row_json.hpp"
+#include "connectors/lib/postgres/column_types.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
@@ -35,8 +36,8 @@ struct SourceColumn {
 // Encodes the rows of one table or query as JSON objects, without loss.
 class RowFormat : public cdc::RowJson {
  public:
-  // Uses `catalog` to look up the names of user-defined types.
-  RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog);
+  // Uses `catalog` to look up the names of user-defined types, unless `types` has them.
+  RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog, ColumnTypes* types = nullptr);
 
   // Adds the row's new enum labels to the header, and returns whether it has any. The server announces none.
   [[nodiscard]] bool learn_labels(const Tuple& row, Connection& catalog);
