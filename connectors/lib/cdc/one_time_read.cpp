@@ -54,11 +54,13 @@ void OneTimeRead::restore(OneTimeState stored) {
 }
 
 void OneTimeRead::inspect() {
-  listing_ = database_.connect()->list();
+  std::unique_ptr<SnapshotView> view = database_.connect();
+  listing_ = view->list();
   const auto& tables = listing_.tables;
   if (state_.job->tables.empty() && !tables.empty() &&
       std::ranges::all_of(tables, [](const auto& table) { return !table.problem.code.empty(); }))
     throw ConnectorError(database_.code_prefix + ".setup", tables.front().problem.text, {.hint = tables.front().problem.hint});
+  checked_.keep(std::move(view));
   show_status();
 }
 
@@ -67,8 +69,11 @@ bool OneTimeRead::is_due(const SnapshotView::Table& table) const {
 }
 
 void OneTimeRead::connect() {
-  std::unique_ptr<SnapshotView> view = database_.connect();
-  listing_ = view->list();
+  std::unique_ptr<SnapshotView> view = checked_.take();
+  if (!view) {
+    view = database_.connect();
+    listing_ = view->list();
+  }
   if (listing_.scope != state_.job->scope) {
     if (!state_.job->tables.empty()) context_.log(LogLevel::kWarn, "the database or the topics have changed, so every table is read again");
     std::random_device entropy;
@@ -87,6 +92,7 @@ void OneTimeRead::connect() {
   for (std::size_t i = 0; i < listing_.tables.size(); ++i) {
     if (is_due(listing_.tables[i])) due_.insert(listing_.tables[i].id == state_.job->current ? due_.begin() : due_.end(), i);
   }
+  view_->expect(due_);
   if (!state_.job->tables.empty() && !due_.empty())
     context_.log(LogLevel::kInfo, fmt::format("continuing in a new snapshot; tables left to read: {}", due_.size()));
   OneTimeState::Job job = *state_.job;
@@ -102,6 +108,7 @@ void OneTimeRead::disconnect() {
   read_.reset();
   due_.clear();
   view_.reset();
+  checked_.reset();
 }
 
 void OneTimeRead::poll(const PollRequest& request, SourceWriter& writer) {

@@ -11,6 +11,7 @@
 #include <sluice/retry_call.hpp>
 
 #include "connectors/lib/cdc/actions.hpp"
+#include "connectors/lib/cdc/checked_connection.hpp"
 #include "connectors/lib/cdc/emitter.hpp"
 #include "connectors/lib/cdc/one_time_state.hpp"
 #include "connectors/lib/cdc/snapshot_view.hpp"
@@ -89,6 +90,7 @@ class OneTimeRead {
   OneTimeState state_;   // as of the last event in the outbox
   OneTimeState stored_;  // as of the last event in the log
   SnapshotView::Listing listing_;
+  CheckedConnection<SnapshotView> checked_;  // has made `listing_`
   std::unique_ptr<SnapshotView> view_;
   std::deque<std::size_t> due_;  // indexes in the listing, starting with the current table
   std::optional<Read> read_;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <set>
 #include <string>
 #include <vector>
@@ -13,7 +14,7 @@
 
 namespace sluice::cdc {
 
-// The database side of a OneTimeRead: one connection, which changes nothing at the server and reads tables in one snapshot.
+// The database side of a OneTimeRead. It changes nothing at the server and reads tables in one snapshot.
 //
 // A RecordError concerns only the current table, and leaves the snapshot usable. After any other exception the view is unusable.
 class SnapshotView {
@@ -53,6 +54,8 @@ class SnapshotView {
   [[nodiscard]] virtual Listing list() = 0;
   // Locks the tables with these ids against migrations, starts the snapshot and lists the tables again. Call it once, after list().
   [[nodiscard]] virtual Listing begin(const std::set<std::string>& ids) = 0;
+  // Announces the indexes that select() will get, in their order. Only the first table can be opened after a key.
+  virtual void expect(const std::deque<std::size_t>& /*tables*/) {}
   // Makes the table at this index of begin()'s listing the current one. Its events have the given position and time.
   [[nodiscard]] virtual Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) = 0;
   // Whether the rows after the next open() may have typed cells.

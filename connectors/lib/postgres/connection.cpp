@@ -294,7 +294,7 @@ Rows Connection::next_row() {
   return Rows();
 }
 
-std::optional<std::string_view> Connection::next_copy_row() {
+std::optional<std::string_view> Connection::next_copy_row(bool is_last_copy) {
   for (std::uint64_t deadline = 0;; await_input(deadline)) {
     char* data = nullptr;
     const int size = PQgetCopyData(get(), &data, /*async=*/1);
@@ -303,7 +303,7 @@ std::optional<std::string_view> Connection::next_copy_row() {
     if (size == 0) continue;
     require(size == -1);
     next_result().check();
-    finish();
+    if (is_last_copy) finish();
     return std::nullopt;
   }
 }

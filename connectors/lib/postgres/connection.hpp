@@ -134,7 +134,8 @@ class Connection {
   void stream(const std::string& sql, const Parameters& parameters = {});
   [[nodiscard]] Rows next_row();
   // The next row of a query that is a COPY TO STDOUT, valid until the next call. Returns nothing after the last row.
-  [[nodiscard]] std::optional<std::string_view> next_copy_row();
+  // If another COPY of the same query follows, finish() then starts that one.
+  [[nodiscard]] std::optional<std::string_view> next_copy_row(bool is_last_copy = true);
 
   // The next result, unchecked, as PQgetResult returns it.
   [[nodiscard]] Rows next_result();

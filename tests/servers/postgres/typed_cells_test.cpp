@@ -38,7 +38,7 @@ class TypedCells : public ::testing::Test {
         if (!record.payload) return rows;  // the end marker
         rows.push_back(record.key.value_or("") + record.payload->substr(0, record.payload->rfind(R"(,"source":)")));
         if (rows.size() > 1) continue;
-        EXPECT_EQ(db_.holds("EXISTS (SELECT FROM pg_stat_activity WHERE query LIKE 'COPY%binary)')"), takes_blocks);
+        EXPECT_EQ(db_.holds("EXISTS (SELECT FROM pg_stat_activity WHERE query LIKE 'COPY%binary);%')"), takes_blocks);
       }
     }
     throw std::runtime_error("the snapshot did not end");

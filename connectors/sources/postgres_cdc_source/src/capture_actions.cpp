@@ -61,17 +61,6 @@ std::string filter_of(const ActionSubject& capture, const TableName& table) {
   }
 }
 
-// The catalog has their present names, also of those that the publication does not send.
-std::vector<std::string> excluded_names(const ActionSubject& capture, const TableDefinition& table) {
-  std::vector<std::string> names;
-  for (const auto& [number, entry] : table.shape.excluded) {
-    const Rows rows = capture.session.sql().query("SELECT attname FROM pg_attribute WHERE attrelid = $1 AND attnum = $2",
-                                                  {std::to_string(table.name.oid), std::to_string(number)});
-    if (!rows.empty()) names.push_back(rows.text(0, 0));
-  }
-  return names;
-}
-
 std::string list_tables(const ActionSubject& capture) {
   std::vector<cdc::ListedTable> tables;
   for (const auto& [oid, table] : capture.session.tracker().latest().tables) {
@@ -81,8 +70,8 @@ std::string list_tables(const ActionSubject& capture) {
                       .topic = capture.config.whole_transactions ? "" : name.topic(capture.config),
                       .state = capture.status.state_of(name.label()),
                       .own_members = fmt::format(R"(,"id":"{}","partitioned":{},"filter":{})", oid, table->partitioned,
-                                                 cdc::json_quote(filter_of(capture, name))),
-                      .excluded = excluded_names(capture, *table)});
+                                                 cdc::json_quote(table->has_row_filter ? filter_of(capture, name) : "true")),
+                      .excluded = table->excluded_names});
     for (std::size_t i = 0; i < table->columns.size(); ++i) {
       if (!table->shape.excluded.contains(table->shape.columns[i]))
         tables.back().columns.push_back({table->columns[i].name, table->columns[i].key});

@@ -25,14 +25,14 @@ constexpr std::string_view kUntranslatableCharacter = "22P05";
 
 }  // namespace
 
-CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status)
+CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status,
+                               std::unique_ptr<SlotConnection> server)
     : config_(config),
       context_(context),
       progress_(progress),
       state_(progress.state),
       status_(status),
-      sql_(config, context),
-      slot_(config, context, sql_),
+      server_(std::move(server)),
       catalog_(config, sql_),
       events_(config, context, state_, progress.outbox, sql_),
       tracker_(config, context, sql_, catalog_, state_, events_),
@@ -45,7 +45,6 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
                .tracker = tracker_,
                .snapshots = snapshots_,
                .events = events_}) {
-  sql_.set_up(Workload::kLongRead);
   const std::uint64_t fork = slot_.check(state_);
   if (state_.capture) {
     slot_.keep_claim();
@@ -239,8 +238,9 @@ void CaptureSession::hurry_stream() {
   stream_->request_position();
   // The stream has only flushed WAL. An idle server flushes the rest after a commit, even an empty one.
   const std::uint64_t needed = awaited_lsn();
-  if (needed <= flushed_for_lsn_ || slot_.wal_end() >= needed) return;
+  if (needed <= flushed_for_lsn_) return;
   flushed_for_lsn_ = needed;
+  if (slot_.wal_end() >= needed) return;
   sql_.query("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_current_xact_id() END");
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <memory>
 #include <optional>
 
 #include "capture_status.hpp"
@@ -24,11 +25,22 @@ struct CaptureProgress {
   std::string undecodable;    // why the server cannot decode its backlog; the next session skips it and reads every table again
 };
 
+// A connection to the slot's server. The check at the start hands it to the first session.
+struct SlotConnection {
+  SlotConnection(const CdcConfig& config, const Context& context) : sql(config, context), slot(config, context, sql) {
+    sql.set_up(Workload::kLongRead);
+  }
+
+  Connection sql;
+  Slot slot;
+};
+
 // One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.
 class CaptureSession {
  public:
   // Sets up the publication and the slot, and queues a checkpoint. The log must have that before `fill` is called.
-  CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status);
+  CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status,
+                 std::unique_ptr<SlotConnection> server);
 
   void fill(const PollRequest& request, bool takes_blocks);
   void on_stored();
@@ -59,8 +71,9 @@ class CaptureSession {
   CaptureProgress& progress_;
   CdcState& state_;
   CaptureStatus& status_;
-  Connection sql_;
-  Slot slot_;
+  std::unique_ptr<SlotConnection> server_;
+  Connection& sql_ = server_->sql;
+  Slot& slot_ = server_->slot;
   Catalog catalog_;
   EventWriter events_;
   TableTracker tracker_;

@@ -40,7 +40,9 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional("slot", &CdcConfig::slot, "", "Replication slot name, with the same default. Changing it starts over with a new snapshot.");
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");
   b.optional("trim_padding", &CdcConfig::trim_padding, false, cdc::kTrimPaddingDescription);
-  b.optional("snapshot_readers", &CdcConfig::snapshot_readers, 2, {1, 16}, "Connections that read snapshots in parallel.");
+  b.optional("jobs", &CdcConfig::jobs, 2, {1, 16},
+             "Connections that read snapshots in parallel. Fewer are used if the server refuses one.");
+  b.alias("snapshot_readers", "jobs");
   bind_capture(b);
   bind_query(b);
   b.normalize([](CdcConfig& config) {

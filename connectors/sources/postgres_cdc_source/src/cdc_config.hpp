@@ -17,7 +17,7 @@ struct CdcConfig : ConnectionConfig, cdc::CaptureSettings, cdc::QuerySettings {
   std::vector<std::string> sink_schemas;
   bool failover_slot = false;
   bool trim_padding = false;
-  std::int64_t snapshot_readers = 0;
+  std::int64_t jobs = 0;
   bool has_own_publication = false;  // `publication` is set to the name of the slot, so no other job gets it by default
   bool has_generated_slot = false;   // Sluice has chosen the slot's name, so a job of the same name or a copy of the file has it too
 

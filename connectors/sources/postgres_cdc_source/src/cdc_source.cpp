@@ -47,12 +47,20 @@ void CdcSource::open(std::optional<std::string_view> state) {
 
 // Changes nothing on the server, since `doctor` runs it.
 void CdcSource::check_server() {
-  Connection sql(config_, context_);
-  Slot(config_, context_, sql).check(progress_.state);
-  Catalog catalog(config_, sql);
+  auto server = std::make_unique<SlotConnection>(config_, context_);
+  server->slot.check(progress_.state);
+  Catalog catalog(config_, server->sql);
   const Observation observation = catalog.observe(progress_.state);
   if (!progress_.state.capture) catalog.require_usable(observation);
   status_.show({.observation = observation, .state = progress_.state, .stored = progress_.stored});
+  checked_.keep(std::move(server));
+}
+
+void CdcSource::start_session() {
+  std::unique_ptr<SlotConnection> server = checked_.take();
+  if (!server) server = std::make_unique<SlotConnection>(config_, context_);
+  session_ = std::make_unique<CaptureSession>(config_, context_, progress_, status_, std::move(server));
+  draining_ = true;
 }
 
 void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
@@ -74,8 +82,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
   if (reads && session_ && heartbeat_.take_turn()) return send_heartbeat(writer);
   try {
     if (reads && !session_) {
-      session_ = std::make_unique<CaptureSession>(config_, context_, progress_, status_);
-      draining_ = true;
+      start_session();
     } else if (reads) {
       session_->fill(request, writer.takes_blocks());
       lag_bytes_.set(static_cast<double>(session_->lag_bytes()));
@@ -116,10 +123,7 @@ std::string CdcSource::act(const ActionRequest& request) {
   if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.
-    if (!session_ && progress_.outbox.empty()) {
-      session_ = std::make_unique<CaptureSession>(config_, context_, progress_, status_);
-      draining_ = true;
-    }
+    if (!session_ && progress_.outbox.empty()) start_session();
     if (!session_) throw ConnectorError("postgres.connection", "the connector is reconnecting", {.hint = "Try again."});
     if (request.name == "snapshot" && std::exchange(progress_.finished, false)) context_.set_finished(false);
     context_.wake();
@@ -139,10 +143,12 @@ std::string CdcSource::act(const ActionRequest& request) {
 // An open stream that confirms nothing would keep the server from shutting down. But a slow sink pauses the source again and again, and a
 // read that cannot resume would then never end.
 void CdcSource::pause() {
+  checked_.reset();
   if (session_ && !session_->reads_keyless_table()) disconnect();
 }
 
 void CdcSource::disconnect() {
+  checked_.reset();
   session_.reset();
   draining_ = true;
   context_.clear_condition("postgres.snapshot");

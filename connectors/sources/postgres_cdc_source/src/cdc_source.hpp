@@ -7,6 +7,7 @@
 #include <sluice/plugin.hpp>
 
 #include "capture_session.hpp"
+#include "connectors/lib/cdc/checked_connection.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
 #include "connectors/lib/cdc/sample_rows.hpp"
 #include "connectors/lib/cutover/actions.hpp"
@@ -40,6 +41,7 @@ class CdcSource final : public Source {
 
  private:
   void check_server();
+  void start_session();
   void disconnect();
   void send_heartbeat(SourceWriter& writer);
 
@@ -49,6 +51,7 @@ class CdcSource final : public Source {
   CaptureProgress progress_;
   CaptureStatus status_{config_, context_};
   debezium::Heartbeat heartbeat_{config_, context_};
+  cdc::CheckedConnection<SlotConnection> checked_;
   std::unique_ptr<CaptureSession> session_;
   std::optional<cdc::OneTimeRead> one_time_;  // with `snapshot_only`, it replaces the session
   bool draining_ = false;                     // read nothing until the outbox is acknowledged

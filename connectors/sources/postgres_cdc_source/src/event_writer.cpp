@@ -51,7 +51,8 @@ TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
     columns.push_back(table.columns[i]);
     ids.push_back(table.shape.columns[i]);
   }
-  TableLayout layout{.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids), .columns = columns};
+  TableLayout layout{
+      .name = table.name, .format = RowFormat(columns, catalog, table.types.get()), .column_ids = std::move(ids), .columns = columns};
   add_generated_columns(table, layout);
   return layout;
 }

@@ -96,6 +96,7 @@ void TableTracker::check() {
 }
 
 void TableTracker::receive(Observation observation) {
+  single_lookups_ = 0;
   const auto previous = std::exchange(latest_, std::make_shared<const Observation>(std::move(observation)));
   // The stream may still have changes of an excluded table that was dropped.
   Exclusions excluded = latest_->excluded;
@@ -386,55 +387,6 @@ void TableTracker::reread_latest(Oid table, const std::string& reason) {
   reread(table, reason);
 }
 
-RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction transaction) {
-  const Oid oid = relation.name.oid;
-  if (!is_captured(relation.name, transaction)) return {};
-  Shape shape;
-  std::optional<Numbers> ids;
-  Numbers key_order;
-  if (state_.table(oid)) {
-    facts_[oid].last_relation = transaction;
-    ids = identify_columns(relation, transaction, shape);
-    const auto latest = latest_->tables.find(oid);
-    if (latest != latest_->tables.end() && latest->second->blocked && state_.table(oid)->step == Step::kWaiting) ids.reset();
-    if (latest != latest_->tables.end() && latest->second->shape.key == shape.key) key_order = latest->second->key_order;
-  }
-  const bool may_leak = state_.table(oid) && !state_.table(oid)->unmet_exclusions.empty();
-  RowMapping mapping{.layout = {}, .kept = {}, .withheld = may_leak || (!ids && !shape.excluded.empty())};
-  std::vector<SourceColumn> columns;
-  Numbers kept_ids;
-  std::map<std::int64_t, std::string> newly_excluded;
-  for (std::size_t i = 0; i < relation.columns.size(); ++i) {
-    SourceColumn column = relation.columns[i];
-    const bool excluded = ids && shape.excluded.contains((*ids)[i]);
-    if (const std::string* const entry = catalog_.selection().excluding(relation.name, column.name); excluded || entry != nullptr) {
-      if (ids && !excluded) newly_excluded[(*ids)[i]] = *entry;
-      mapping.withheld = mapping.withheld || (!excluded && state_.table(oid));
-      continue;
-    }
-    if (ids) kept_ids.push_back((*ids)[i]);
-    column.key = ids ? std::ranges::binary_search(shape.key, kept_ids.back()) : column.key && !relation.full_identity;
-    if (ids) column.key_position = cdc::key_position(key_order, kept_ids.back());
-    columns.push_back(std::move(column));
-    mapping.kept.push_back(i);
-  }
-  if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
-  if (config_.full_schema && !config_.is_debezium()) read_attributes(columns, sql_, oid);
-  if (ids) mapping.enums = enum_columns(oid, kept_ids);
-  keep_excluded(oid, newly_excluded);
-  if (mapping.withheld) reread(oid, "its excluded columns changed");
-  mapping.layout = {.name = relation.name,
-                    .format = RowFormat(columns, sql_),
-                    .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt,
-                    .columns = columns};
-  if (const auto latest = latest_->tables.find(oid); latest != latest_->tables.end()) {
-    add_generated_columns(*latest->second, *mapping.layout);
-    if (config_.avoids_snapshots()) mapping.defaults = BulkChanges::due_defaults(*state_.table(oid), *latest->second, *mapping.layout);
-  }
-  events_.prepare(*mapping.layout);
-  return mapping;
-}
-
 void TableTracker::precede(const BulkChanges::NextChange& next, RowMapping& mapping) {
   TableLayout& layout = *mapping.layout;
   const Oid oid = layout.name.oid;
@@ -450,22 +402,6 @@ void TableTracker::precede(const BulkChanges::NextChange& next, RowMapping& mapp
     old_row.push_back(value == defaults.end() || !value->second ? Cell() : Cell{.kind = Cell::Kind::kText, .text = *value->second});
   }
   saw_labels(oid, mapping.enums, old_row);
-}
-
-std::vector<EnumColumn> TableTracker::enum_columns(Oid table, const Numbers& ids) const {
-  std::map<std::size_t, EnumColumn> columns;
-  const auto latest = latest_->tables.find(table);
-  if (latest == latest_->tables.end()) return {};
-  for (const TableDefinition::Member& member : latest->second->members) {
-    const auto position = static_cast<std::size_t>(std::ranges::find(ids, member.label_of) - ids.begin());
-    if (position == ids.size()) continue;
-    EnumColumn& column = columns.try_emplace(position, EnumColumn{.position = position, .nested = member.nested}).first->second;
-    if (member.oid <= state_.table(table)->shape->newest_member) column.labels.insert(member.state);
-  }
-  std::vector<EnumColumn> list;
-  list.reserve(columns.size());
-  for (auto& [position, column] : columns) list.push_back(std::move(column));
-  return list;
 }
 
 // A label could be added, used and renamed before the next observation.

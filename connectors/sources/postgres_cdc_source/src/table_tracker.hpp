@@ -119,6 +119,8 @@ class TableTracker {
   void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   void release(const TableState& table);
   [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);
+  // Adds the attributes that the stream omits. Returns the latest observation's types, or null if that is older than the transaction.
+  [[nodiscard]] std::shared_ptr<ColumnTypes> complete_columns(std::vector<SourceColumn>& columns, Oid table, Transaction transaction);
   [[nodiscard]] bool is_captured(const TableName& name, Transaction transaction);
   void keep_excluded(Oid table, const std::map<std::int64_t, std::string>& columns);
   // Makes a running snapshot resume from its cursor, because the chunks that it has read may have the rows of a lost partition.
@@ -139,6 +141,7 @@ class TableTracker {
   std::map<Oid, Facts> facts_;
   std::set<Oid> stale_roots_;
   std::uint64_t compared_lsn_ = 0;
+  std::size_t single_lookups_ = 0;  // since the latest observation
   bool wants_check_ = false;
   bool reloads_ = false;
   bool is_first_observation_ = false;  // of the capture, not of the connection

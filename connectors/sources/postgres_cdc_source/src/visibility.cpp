@@ -3,8 +3,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 namespace sluice::postgres {
 namespace {
 
@@ -12,18 +10,33 @@ constexpr std::uint64_t kWalPageBytes = 8192;
 constexpr std::uint64_t kWalPageHeaderBytesMax = 40;
 
 // 0 on a primary.
-std::uint64_t replayed_lsn(Connection& sql) {
-  return sql.query("SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() - '0/0' ELSE 0 END").number(0, 0);
-}
+constexpr const char* kReplayedLsn = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() - '0/0' ELSE 0 END";
+// The insert position also covers asynchronous commits, which are visible before they are flushed.
+constexpr const char* kDescribeSnapshot = R"(
+    SELECT pg_snapshot_xmax(s),
+      CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0', x, pg_snapshot_xmin(s)
+    FROM pg_current_snapshot() s LEFT JOIN pg_snapshot_xip(s) x ON true)";
 
 }  // namespace
 
 Visibility Visibility::begin(Connection& sql) {
-  return read(sql, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;", replayed_lsn(sql));
+  Pipeline pipeline(sql);
+  queue_begin(pipeline);
+  return begun(pipeline.run());
+}
+
+// The replayed position must be older than the snapshot, so it has a transaction of its own.
+void Visibility::queue_begin(Pipeline& pipeline) {
+  for (const char* const statement : {"BEGIN", kReplayedLsn, "COMMIT", kBeginSnapshot, kDescribeSnapshot}) pipeline.add(statement);
+}
+
+Visibility Visibility::begun(const std::vector<Rows>& results) {
+  return read(results.at(4), results.at(1).number(0, 0));
 }
 
 Visibility Visibility::now(Connection& sql, bool standby) {
-  return read(sql, "", standby ? replayed_lsn(sql) : 0);
+  const std::uint64_t replayed = standby ? sql.query(kReplayedLsn).number(0, 0) : 0;
+  return read(sql.query(kDescribeSnapshot), replayed);
 }
 
 Visibility Visibility::before(std::uint64_t lsn) {
@@ -32,14 +45,7 @@ Visibility Visibility::before(std::uint64_t lsn) {
   return visibility;
 }
 
-// The insert position also covers asynchronous commits, which are visible before they are flushed.
-Visibility Visibility::read(Connection& sql, std::string_view prefix, std::uint64_t replayed) {
-  const Rows rows = sql.query(fmt::format(R"({}
-      SELECT pg_snapshot_xmax(s),
-        CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0', x,
-        pg_snapshot_xmin(s)
-      FROM pg_current_snapshot() s LEFT JOIN pg_snapshot_xip(s) x ON true)",
-                                          prefix));
+Visibility Visibility::read(const Rows& rows, std::uint64_t replayed) {
   Visibility visibility;
   visibility.replayed_ = replayed;
   visibility.xmin_ = static_cast<std::uint32_t>(rows.number(0, 3));

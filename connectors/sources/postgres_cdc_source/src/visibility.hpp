@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 #include <vector>
 
 #include "connectors/lib/postgres/connection.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::postgres {
+
+inline constexpr const char* kBeginSnapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
 struct Transaction {
   std::uint32_t xid = 0;
@@ -21,6 +23,9 @@ class Visibility {
   // Starts a read-only REPEATABLE READ transaction on `sql` and describes its snapshot. On a standby, the snapshot may also see some
   // transactions that `sees` denies.
   [[nodiscard]] static Visibility begin(Connection& sql);
+  // The two halves of begin(), for a pipeline that is still empty.
+  static void queue_begin(Pipeline& pipeline);
+  [[nodiscard]] static Visibility begun(const std::vector<Rows>& results);
   // Describes the present moment, outside a transaction.
   [[nodiscard]] static Visibility now(Connection& sql, bool standby);
   // A snapshot that sees exactly the transactions that commit before `lsn`.
@@ -34,7 +39,7 @@ class Visibility {
   [[nodiscard]] std::uint64_t horizon() const { return horizon_; }
 
  private:
-  [[nodiscard]] static Visibility read(Connection& sql, std::string_view prefix, std::uint64_t replayed);
+  [[nodiscard]] static Visibility read(const Rows& rows, std::uint64_t replayed);
 
   std::uint64_t replayed_ = 0;  // set on a standby, whose snapshots do not list the running transactions
   std::uint64_t horizon_ = 0;

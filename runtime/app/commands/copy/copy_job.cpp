@@ -296,6 +296,8 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   // An unfinished copy resumes with the defaults that it began with.
   out.edition = attempt.edition != 0 ? attempt.edition : destination.is_declared() ? 2 : 1;
   out.unique_name = attempt.slot;
+  if (source.kind == AddressKind::kPostgres && !out.source.plugin_config.contains("snapshot_readers"))
+    out.source.plugin_config.emplace("jobs", options.jobs);
   out.source.connector["key"] = "source";
   out.sink.connector["key"] = attempt.run;
   out.sink.connector["verify"] = nullptr;

@@ -68,7 +68,8 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
     once->allow_extra_args(false)->excludes(follow, save, schema, finish);
   }
   command->add_option("--jobs", copy.jobs, "Connections that copy tables, build indexes or compare at once (default: 4)")
-      ->check(CLI::Range(1, 16));
+      ->check(CLI::Range(1, 16))
+      ->excludes(save);
   command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
   command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")
       ->allow_extra_args(false);

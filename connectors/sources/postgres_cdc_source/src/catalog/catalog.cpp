@@ -2,6 +2,7 @@
 #include "catalog/catalog.hpp"
 
 #include <algorithm>
+#include <span>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -11,7 +12,7 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr int kRowFiltersVersion = 150000;
+constexpr std::size_t kTablesPerAlter = 100;  // the statement locks each
 constexpr std::size_t kNamedTablesMax = 10;
 constexpr std::size_t kHintTableListBytesMax = 1500;  // the daemon cuts a hint at 2048 bytes
 // The comment on a publication that a connector has created. The names of the slots follow, each after a space.
@@ -134,7 +135,7 @@ Observation Catalog::describe(const CdcState& state) {
   oids.reserve(selected.tables.size());
   for (const auto& [oid, entry] : selected.tables) oids.push_back(oid);
   auto columns = CatalogListing::columns(sql_, oids);
-  auto types = CatalogListing::type_members(sql_, oids);
+  auto types = CatalogListing::type_members(sql_, columns);
 
   TableDescriber describer{.config = config_,
                            .selection = selection_,
@@ -159,7 +160,12 @@ Observation Catalog::describe(const CdcState& state) {
   }
   TableDetails(config_, sql_).add(tables, listing, state);
 
-  for (auto& [oid, table] : tables) seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));
+  const auto column_types = std::make_shared<ColumnTypes>();
+  for (auto& [oid, table] : tables) {
+    for (const SourceColumn& column : table.columns) column_types->expect(column.type, column.collation);
+    table.types = column_types;
+    seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));
+  }
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
   seen.warnings = std::move(selected.unmatched);
   seen.excluded = selected.excluded;
@@ -226,8 +232,25 @@ bool Catalog::is_standby() {
 }
 
 // The stream waits meanwhile, so a locked table is left for the next time.
-void Catalog::run_briefly(const std::string& statement) {
-  sql_.query("SET LOCAL lock_timeout = '200ms'; " + statement);
+std::map<Oid, std::string> Catalog::alter_publication(std::string_view verb, std::span<const TableName> tables) {
+  std::map<Oid, std::string> failures;
+  const auto alter = [&](std::span<const TableName> part) {
+    std::string list;
+    for (const TableName& table : part) append_item(list, "ONLY " + table.sql());
+    try {
+      sql_.query(fmt::format("SET LOCAL lock_timeout = '200ms'; ALTER PUBLICATION {} {} TABLE {}", quote(config_.publication), verb, list));
+      return true;
+    } catch (const SqlError& error) {
+      if (part.size() == 1) failures[part.front().oid] = error.what();
+      return false;
+    }
+  };
+  for (std::size_t start = 0; start < tables.size(); start += kTablesPerAlter) {
+    const auto part = tables.subspan(start, std::min(kTablesPerAlter, tables.size() - start));
+    if (alter(part) || part.size() == 1) continue;
+    for (std::size_t i = 0; i < part.size(); ++i) alter(part.subspan(i, 1));
+  }
+  return failures;
 }
 
 void Catalog::join_publication() {
@@ -252,35 +275,21 @@ bool Catalog::is_sole_reader() {
 }
 
 bool Catalog::unpublish(const std::vector<TableName>& tables) {
-  if (tables.empty() || !is_sole_reader()) return false;
-  const auto drop = [this](const TableName& table) {
-    try {
-      run_briefly(fmt::format("ALTER PUBLICATION {} DROP TABLE ONLY {}", quote(config_.publication), table.sql()));
-      return true;
-    } catch (const SqlError&) {
-      return false;
-    }
-  };
-  return std::ranges::count_if(tables, drop) > 0;
+  return !tables.empty() && is_sole_reader() && alter_publication("DROP", tables).size() < tables.size();
 }
 
 Observation Catalog::publish(const CdcState& state) {
   Observation seen = observe(state);
   join_publication();
   const bool may_alter = config_.debezium.publication_mode == cdc::PublicationMode::kFiltered;
-  bool changed = !publication_.exists || (may_alter && unpublish(seen.unwanted));
+  const bool changed = !publication_.exists || (may_alter && unpublish(seen.unwanted));
   if (!publication_.exists) create_publication();
-  std::map<Oid, std::string> failures;
+  std::vector<TableName> missing;
   for (const auto& [oid, table] : seen.tables) {
-    if (table->published || table->blocked || !may_alter) continue;
-    try {
-      run_briefly(fmt::format("ALTER PUBLICATION {} ADD TABLE ONLY {}", quote(config_.publication), table->name.sql()));
-      changed = true;
-    } catch (const SqlError& error) {
-      failures[oid] = error.what();
-    }
+    if (!table->published && !table->blocked && may_alter) missing.push_back(table->name);
   }
-  if (changed) seen = observe(state);
+  std::map<Oid, std::string> failures = alter_publication("ADD", missing);
+  if (changed || failures.size() < missing.size()) seen = observe(state);
   for (auto& [oid, table] : seen.tables) {
     if (table->published || table->blocked) continue;
     auto failed = std::make_shared<TableDefinition>(*table);
@@ -321,13 +330,7 @@ bool Catalog::has_row_before(const std::string& sql_name, Oid table, std::uint32
 
 std::string row_filter(Connection& sql, const std::string& publication, Oid table) {
   if (PQserverVersion(sql.get()) < kRowFiltersVersion) return "true";
-  // Publishing the table's schema overrides its filter.
-  const Rows rows = sql.query(R"(
-      SELECT pg_get_expr(prqual, prrelid)
-      FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid JOIN pg_class c ON c.oid = prrelid
-      WHERE pubname = $1 AND prrelid = $2 AND prqual IS NOT NULL
-        AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = relnamespace))",
-                              {publication, std::to_string(table)});
+  const Rows rows = sql.query(kRowFilterQuery, {publication, std::to_string(table)});
   return rows.empty() ? "true" : rows.text(0, 0);
 }
 

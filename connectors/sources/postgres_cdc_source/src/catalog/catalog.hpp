@@ -3,6 +3,7 @@
 
 #include <map>
 #include <set>
+#include <span>
 #include <string>
 
 #include "catalog/table_describer.hpp"
@@ -51,7 +52,8 @@ class Catalog {
   [[nodiscard]] std::string publication_statement(const Observation& observation) const;
   void create_publication();
   [[nodiscard]] bool is_standby();
-  void run_briefly(const std::string& statement);
+  // `verb` is ADD or DROP. Returns the error of each table that has failed.
+  [[nodiscard]] std::map<Oid, std::string> alter_publication(std::string_view verb, std::span<const TableName> tables);
   void find_unwanted(const TableDescriber& describer, const TableSelection::Result& selected, Observation& seen) const;
   // Adds the slot to the publication's comment, if the connector of another slot has created it.
   void join_publication();
@@ -65,6 +67,14 @@ class Catalog {
   TableSelection selection_;
   Publication publication_;  // as last observed
 };
+
+inline constexpr int kRowFiltersVersion = 150000;
+// Takes a publication's name and a table's OID. Publishing the table's schema overrides its filter.
+inline constexpr const char* kRowFilterQuery = R"(
+    SELECT pg_get_expr(prqual, prrelid)
+    FROM pg_publication_rel JOIN pg_publication p ON p.oid = prpubid JOIN pg_class c ON c.oid = prrelid
+    WHERE pubname = $1 AND prrelid = $2 AND prqual IS NOT NULL
+      AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = relnamespace))";
 
 // The SQL condition that the publication puts on the table's rows.
 [[nodiscard]] std::string row_filter(Connection& sql, const std::string& publication, Oid table);

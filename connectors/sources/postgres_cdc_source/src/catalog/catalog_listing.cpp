@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "catalog/catalog_listing.hpp"
 
+#include <algorithm>
 #include <sstream>
 
 #include <fmt/format.h>
 
 #include "connectors/lib/postgres/expression_digest.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::postgres {
 namespace {
 
 constexpr int kSchemaPublicationsVersion = 150000;
+constexpr Oid kFirstUserOid = 16384;
 
 // ATTACH PARTITION updates every user column's row, and CREATE TABLE writes those together with the system columns.
 constexpr std::string_view kListTables = R"(
@@ -31,9 +34,9 @@ constexpr std::string_view kListTables = R"(
       k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident, {row_filter},
       EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND objsubid = 0 AND deptype = 'e'),
       n.oid IN (SELECT objid FROM pg_depend WHERE classid = 'pg_namespace'::regclass AND deptype = 'e'),
-      has_any_column_privilege(c.oid, 'SELECT')
+      has_any_column_privilege(c.oid, 'SELECT'), pg_table_is_visible(c.oid)
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-      LEFT JOIN pg_publication_rel r ON prrelid = c.oid AND prpubid = $1
+      LEFT JOIN pg_publication p ON pubname = $1 LEFT JOIN pg_publication_rel r ON prrelid = c.oid AND prpubid = p.oid
       LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND indimmediate AND (indisprimary OR indisreplident)
                          ORDER BY indisreplident DESC LIMIT 1) k ON true
     WHERE c.oid >= 16384 AND relkind IN ('r', 'p', 'f', 'v', 'm') AND relpersistence <> 't' AND nspname <> 'information_schema')";
@@ -49,15 +52,29 @@ std::string oid_array(const std::vector<Oid>& oids) {
   return fmt::format("{{{}}}", fmt::join(oids, ","));
 }
 
-}  // namespace
-
-CatalogListing::CatalogListing(Connection& sql, const std::string& publication_name) {
-  const Rows found = sql.query(
+// Returns the publication and the tables.
+std::vector<Rows> query_listing(Connection& sql, const std::string& publication_name) {
+  Pipeline pipeline(sql);
+  pipeline.add(
       "SELECT oid, puballtables, to_jsonb(p) -> 'pubviaroot' = 'true', pubinsert AND pubupdate AND pubdelete AND pubtruncate, "
       "  to_jsonb(p) ->> 'pubgencols' = 's', oid || '/' || xmin, obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE') "
       "FROM pg_publication p WHERE pubname = $1",
       {publication_name});
-  if (!found.empty()) {
+  const bool recent = PQserverVersion(sql.get()) >= kSchemaPublicationsVersion;
+  const char* const schema_entry = recent ? "(SELECT oid FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = n.oid)" : "NULL";
+  pipeline.add(
+      fmt::format(fmt::runtime(kListTables), fmt::arg("schema_entry", schema_entry), fmt::arg("column_list", recent ? "r.prattrs" : "NULL"),
+                  fmt::arg("row_filter", recent ? "r.prqual IS NOT NULL" : "false")),
+      {publication_name});
+  return pipeline.run();
+}
+
+}  // namespace
+
+CatalogListing::CatalogListing(Connection& sql, const std::string& publication_name) {
+  const std::vector<Rows> results = query_listing(sql, publication_name);
+  const Rows& rows = results[1];
+  if (const Rows& found = results[0]; !found.empty()) {
     publication = {.exists = true,
                    .all_tables = found.flag(0, 1),
                    .via_root = found.flag(0, 2),
@@ -67,12 +84,6 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .comment = found.text(0, 6),
                    .owned = found.flag(0, 7)};
   }
-  const bool recent = PQserverVersion(sql.get()) >= kSchemaPublicationsVersion;
-  const char* const schema_entry = recent ? "(SELECT oid FROM pg_publication_namespace WHERE pnpubid = $1 AND pnnspid = n.oid)" : "NULL";
-  const Rows rows = sql.query(
-      fmt::format(fmt::runtime(kListTables), fmt::arg("schema_entry", schema_entry), fmt::arg("column_list", recent ? "r.prattrs" : "NULL"),
-                  fmt::arg("row_filter", recent ? "r.prqual IS NOT NULL" : "false")),
-      {found.empty() ? "0" : found.text(0, 0)});
   for (int i = 0; i < rows.size(); ++i) {
     const auto oid = static_cast<Oid>(rows.number(i, 0));
     tables[oid] = {.name = {.oid = oid, .schema = rows.text(i, 1), .name = rows.text(i, 2)},
@@ -103,7 +114,8 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .key_is_identity_index = rows.flag(i, 25),
                    .in_extension = rows.flag(i, 27),
                    .in_extension_schema = rows.flag(i, 28),
-                   .readable = rows.flag(i, 29)};
+                   .readable = rows.flag(i, 29),
+                   .in_search_path = rows.flag(i, 30)};
   }
   for (int i = 0; i < rows.size(); ++i) {
     for (const std::int64_t oid : split_numbers(rows.view(i, 14))) {
@@ -178,7 +190,13 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
   return found;
 }
 
-std::map<Oid, std::vector<TableDefinition::Member>> CatalogListing::type_members(Connection& sql, const std::vector<Oid>& tables) {
+std::map<Oid, std::vector<TableDefinition::Member>> CatalogListing::type_members(Connection& sql,
+                                                                                 const std::map<Oid, std::vector<ListedColumn>>& columns) {
+  std::vector<Oid> tables;
+  for (const auto& [oid, listed] : columns) {
+    if (std::ranges::any_of(listed, [](const ListedColumn& each) { return each.column.type >= kFirstUserOid; })) tables.push_back(oid);
+  }
+  if (tables.empty()) return {};
   const Rows rows = sql.query(R"(
       WITH RECURSIVE used AS (
         SELECT attrelid AS root, attnum AS number, atttypid AS type, false AS nested

@@ -63,7 +63,8 @@ struct ListedTable {
   bool key_is_identity_index = false;
   bool in_extension = false;  // CREATE EXTENSION makes and fills it
   bool in_extension_schema = false;
-  bool readable = false;  // in at least one column
+  bool readable = false;        // in at least one column
+  bool in_search_path = false;  // its name needs no schema
 };
 
 // Reads PostgreSQL's catalog in the caller's transaction. It locks no table, so a migration never blocks it.
@@ -78,7 +79,8 @@ struct CatalogListing {
 
   [[nodiscard]] static std::map<Oid, std::vector<ListedColumn>> columns(Connection& sql, const std::vector<Oid>& tables);
   // The enum labels and composite types that the tables' columns use.
-  [[nodiscard]] static std::map<Oid, std::vector<TableDefinition::Member>> type_members(Connection& sql, const std::vector<Oid>& tables);
+  [[nodiscard]] static std::map<Oid, std::vector<TableDefinition::Member>> type_members(
+      Connection& sql, const std::map<Oid, std::vector<ListedColumn>>& columns);
 
   Publication publication;
   std::map<Oid, ListedTable> tables;  // also views and foreign tables

@@ -35,6 +35,14 @@ std::uint64_t signature_of(const std::vector<SourceColumn>& columns) {
   return print.value();
 }
 
+std::vector<Oid> TableDefinition::partition_oids() const {
+  std::vector<Oid> oids;
+  for (const Member& member : members) {
+    if (!member.partition.empty()) oids.push_back(member.oid);
+  }
+  return oids;
+}
+
 bool TableDefinition::has_member(std::int64_t oid) const {
   return std::ranges::binary_search(members, static_cast<Oid>(oid), {}, &Member::oid);
 }

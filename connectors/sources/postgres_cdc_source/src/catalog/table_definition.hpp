@@ -70,13 +70,16 @@ struct TableDefinition {
   std::string entry;  // of `tables`, if that names the table itself
   bool partitioned = false;
   bool published = false;
+  bool has_row_filter = false;
   bool stays_logged = false;      // the server refuses to make it UNLOGGED
   bool partial_identity = false;  // the publication omits a column of the replica identity
   bool lists_partitions = false;  // shape.partitions is complete; otherwise it is empty
   std::uint32_t class_xmin = 0;
   std::uint64_t rows_estimate = 0;
-  std::vector<SourceColumn> columns;  // parallel to shape.columns
-  Numbers key_order;                  // the key's attnums, as in its index
+  std::vector<SourceColumn> columns;        // parallel to shape.columns
+  Numbers key_order;                        // the key's attnums, as in its index
+  std::shared_ptr<ColumnTypes> types;       // shared by the tables of one observation; only for the connector's thread
+  std::vector<std::string> excluded_names;  // of shape.excluded
   Numbers dropped;
   Numbers with_default_for_old_rows;
   std::map<std::int64_t, std::string> defaults;       // by attnum: the values of those that are new to the state, where they are certain
@@ -92,6 +95,8 @@ struct TableDefinition {
   Problem unreadable;  // a snapshot cannot read it
   Problem warning;
 
+  // At every level.
+  [[nodiscard]] std::vector<Oid> partition_oids() const;
   [[nodiscard]] bool has_member(std::int64_t oid) const;
   // The captured columns that were added with a constant default since `before`.
   [[nodiscard]] Numbers new_defaults(const Shape& before) const;

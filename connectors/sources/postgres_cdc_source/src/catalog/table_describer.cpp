@@ -49,6 +49,7 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   out.name = table.name;
   out.partitioned = table.kind == 'p';
   out.published = listing.publishes(table);
+  out.has_row_filter = table.has_row_filter;
   out.stays_logged = !table.listed_entry.empty();
   out.class_xmin = table.xmin;
   out.rows_estimate = table.rows_estimate;
@@ -56,6 +57,9 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   out.members = std::move(type_members);
   describe_columns(table, columns, known, out);
   describe_generated_columns(table, columns, out);
+  for (const ListedColumn& column : columns) {
+    if (out.shape.excluded.contains(column.number)) out.excluded_names.push_back(column.column.name);
+  }
   if (out.partitioned) out.rows_estimate = 0;
   for (const ListedTable* const partition : listing.partitions(table)) {
     if (partition->kind == 'r') out.rows_estimate += partition->rows_estimate;

@@ -2,9 +2,12 @@
 #include "catalog/table_details.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <set>
 
 #include <fmt/format.h>
+
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -42,11 +45,11 @@ bool is_in_events(const Shape& shape, std::int64_t number) {
   return std::ranges::binary_search(shape.columns, number) && !shape.excluded.contains(number);
 }
 
-PartitionBound read_bound(const TableDefinition& table, const Rows& rows, int row) {
-  const auto column = std::ranges::find(table.columns, rows.view(row, 2), &SourceColumn::name);
+PartitionBound read_bound(const TableDefinition& table, std::string_view bound, std::string_view column_name) {
+  const auto column = std::ranges::find(table.columns, column_name, &SourceColumn::name);
   const std::int64_t number =
       column == table.columns.end() ? 0 : table.shape.columns[static_cast<std::size_t>(column - table.columns.begin())];
-  return PartitionBound::parse(rows.view(row, 1), number, is_in_events(table.shape, number) ? column->type : 0);
+  return PartitionBound::parse(bound, number, is_in_events(table.shape, number) ? column->type : 0);
 }
 
 }  // namespace
@@ -61,11 +64,12 @@ void TableDetails::add(Tables& tables, const CatalogListing& listing, const CdcS
 
 // Returns no result if the query fails.
 Rows TableDetails::try_query(const std::string& query, const Connection::Parameters& parameters) {
-  sql_.query("SAVEPOINT detail");
+  Pipeline pipeline(sql_);
+  pipeline.add("SAVEPOINT detail");
+  const std::size_t result = pipeline.add(query, parameters);
+  pipeline.add("RELEASE detail");
   try {
-    Rows rows = sql_.query(query, parameters);
-    sql_.query("RELEASE detail");
-    return rows;
+    return std::move(pipeline.run()[result]);
   } catch (const SqlError&) {
     sql_.query("ROLLBACK TO detail; RELEASE detail");
     return Rows();
@@ -91,29 +95,42 @@ void TableDetails::add_defaults(TableDefinition& table, const Shape& known) {
   }
 }
 
+// A bound that cannot be read must affect only its own table.
+std::map<Oid, TableDetails::BoundText> TableDetails::read_bounds(const Tables& tables) {
+  std::map<Oid, BoundText> bounds;
+  const auto read = [&](const std::vector<Oid>& oids) {
+    if (oids.empty()) return true;
+    const Rows rows = try_query(kBoundsQuery, {array_literal(oids)});
+    for (int i = 0; rows && i < rows.size(); ++i) bounds[static_cast<Oid>(rows.number(i, 0))] = {rows.text(i, 1), rows.text(i, 2)};
+    return static_cast<bool>(rows);
+  };
+  std::vector<Oid> all;
+  for (const auto& [oid, table] : tables) std::ranges::copy(table.partition_oids(), std::back_inserter(all));
+  if (read(all)) return bounds;
+  for (const auto& [oid, table] : tables) read(table.partition_oids());
+  return bounds;
+}
+
 void TableDetails::add_partitions(Tables& tables, const CatalogListing& listing) {
+  // Debezium's envelope has no use for the bounds.
+  const auto bounds = config_.is_debezium() ? std::map<Oid, BoundText>() : read_bounds(tables);
   std::int64_t bytes_left = kTablesAndPartitionsBytesMax - (std::ssize(tables) * kTableBytes);
   for (auto& [oid, table] : tables) {
     Partitions partitions;
-    std::vector<Oid> oids;
     for (const TableDefinition::Member& member : table.members) {
       if (member.partition.empty()) continue;
-      oids.push_back(member.oid);
       partitions.push_back(
           {.oid = member.oid, .parent = listing.tables.at(member.oid).partition_of, .state = member.state, .filenode = member.filenode});
     }
-    // Debezium's envelope has no use for the bounds.
+    const auto add_bound = [&, &root = table](Partition& partition) {
+      const auto text = bounds.find(partition.oid);
+      if (text == bounds.end()) return false;
+      partition.bound = read_bound(root, text->second.bound, text->second.column);
+      // The stream would not show when the partitions of a default partition begin to take the rows of a dropped one.
+      return partition.bound.kind != PartitionBound::Kind::kDefault || listing.tables.at(partition.oid).kind != 'p';
+    };
     bool is_usable = true;
-    if (!partitions.empty() && !config_.is_debezium()) {
-      const Rows rows = try_query(kBoundsQuery, {array_literal(oids)});
-      is_usable = rows && rows.size() == std::ssize(partitions);
-      for (int i = 0; is_usable && i < rows.size(); ++i) {
-        Partition& partition = *std::ranges::lower_bound(partitions, rows.number(i, 0), {}, &Partition::oid);
-        partition.bound = read_bound(table, rows, i);
-        // The stream would not show when the partitions of a default partition begin to take the rows of a dropped one.
-        is_usable = partition.bound.kind != PartitionBound::Kind::kDefault || listing.tables.at(partition.oid).kind != 'p';
-      }
-    }
+    for (Partition& partition : partitions) is_usable = is_usable && (config_.is_debezium() || add_bound(partition));
     std::int64_t bytes = 0;
     for (const Partition& partition : partitions) bytes += std::ssize(partition.encode()) + 1;
     if (!is_usable || bytes > bytes_left) continue;

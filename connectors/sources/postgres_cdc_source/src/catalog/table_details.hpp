@@ -20,6 +20,12 @@ class TableDetails {
   void add(Tables& tables, const CatalogListing& listing, const CdcState& state);
 
  private:
+  struct BoundText {
+    std::string bound;
+    std::string column;
+  };
+
+  [[nodiscard]] std::map<Oid, BoundText> read_bounds(const Tables& tables);
   [[nodiscard]] Rows try_query(const std::string& query, const Connection::Parameters& parameters);
   void add_defaults(TableDefinition& table, const Shape& known);
   void add_partitions(Tables& tables, const CatalogListing& listing);

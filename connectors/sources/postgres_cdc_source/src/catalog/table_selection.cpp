@@ -40,6 +40,25 @@ void select_heirs(const CatalogListing& listing, const ListedTable& table, std::
   }
 }
 
+// Returns 0 if there is none. The server resolves the spellings that the listing lacks, such as a name that it truncates.
+Oid find_named_table(Connection& sql, const CatalogListing& listing, const std::string& text) {
+  const auto name = cdc::NamePattern::parse(text);
+  if (name && name->size() <= 2) {
+    const std::string last = name->part(name->size() - 1);
+    for (const auto& [oid, table] : listing.tables) {
+      if (table.name.name == last && (name->size() == 1 ? table.in_search_path : table.name.schema == name->part(0))) return oid;
+    }
+  }
+  // to_regclass fails if the user may not use the schema.
+  const Rows named = name && name->size() == 2
+                         ? sql.query(
+                               "SELECT coalesce((SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
+                               "WHERE nspname = $1::name AND relname = $2::name), 0)",
+                               {name->part(0), name->part(1)})
+                         : sql.query("SELECT coalesce(to_regclass($1)::oid, 0)", {text});
+  return static_cast<Oid>(named.number(0, 0));
+}
+
 }  // namespace
 
 TableSelection::TableSelection(const CdcConfig& config) : config_(config), filter_(config.debezium) {
@@ -177,16 +196,7 @@ void TableSelection::select_entry(Connection& sql, const CatalogListing& listing
     return;
   }
   const bool only = strncasecmp(entry.c_str(), kOnlyKeyword.data(), kOnlyKeyword.size()) == 0;
-  const std::string text = entry.substr(only ? kOnlyKeyword.size() : 0);
-  const auto name = cdc::NamePattern::parse(text);
-  // to_regclass fails if the user may not use the schema.
-  const Rows named = name && name->size() == 2
-                         ? sql.query(
-                               "SELECT coalesce((SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
-                               "WHERE nspname = $1::name AND relname = $2::name), 0)",
-                               {name->part(0), name->part(1)})
-                         : sql.query("SELECT coalesce(to_regclass($1)::oid, 0)", {text});
-  auto found = listing.tables.find(static_cast<Oid>(named.number(0, 0)));
+  auto found = listing.tables.find(find_named_table(sql, listing, entry.substr(only ? kOnlyKeyword.size() : 0)));
   if (found == listing.tables.end()) {
     Problem& problem = result.unmatched[entry] = {"postgres.no_table", fmt::format("table {} does not exist", entry),
                                                   "Check `tables`. Names with capitals need double quotes, as in SQL."};

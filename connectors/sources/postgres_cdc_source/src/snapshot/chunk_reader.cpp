@@ -27,8 +27,7 @@ class ChunkQuery {
   // Returns false if the connection is left in the middle of a result.
   bool run() {
     Visibility visibility = begin();
-    select_.lock();
-    std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_.name.oid));
+    std::string condition;
     Key last;
     std::vector<Key> normal_keys;
     if (chunk_.kind == Chunk::Kind::kRange) condition += range(last);
@@ -40,20 +39,31 @@ class ChunkQuery {
       chunk_.normal_keys = std::move(normal_keys);
     }
     const bool in_key_order = chunk_.kind == Chunk::Kind::kRange;
-    if (!read_rows(select_.start_copy(condition, in_key_order, chunk_.allows_typed_cells))) return false;
-    sql_.query("COMMIT");
-    return true;
+    TableSelect::Copy copy = select_.copy(condition, in_key_order, chunk_.allows_typed_cells);
+    sql_.query(copy.statement + "; COMMIT");
+    return read_rows(std::move(copy.binary));
   }
 
  private:
-  // Rows without a key cannot be corrected afterwards, and on a standby only a new slot ties a snapshot exactly to an LSN.
+  // Starts the transaction and locks the table.
   Visibility begin() {
-    if (chunk_.kind != Chunk::Kind::kTable || !sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return Visibility::begin(sql_);
+    const std::optional<Visibility> exact = begin_at_slot();
+    Pipeline pipeline(sql_);
+    if (!exact) Visibility::queue_begin(pipeline);
+    select_.queue_lock(pipeline, sql_, config_.publication);
+    const std::vector<Rows> results = pipeline.run();
+    select_.check_lock(results);
+    return exact ? *exact : Visibility::begun(results);
+  }
+
+  // Rows without a key cannot be corrected afterwards, and on a standby only a new slot ties a snapshot exactly to an LSN.
+  std::optional<Visibility> begin_at_slot() {
+    if (chunk_.kind != Chunk::Kind::kTable || !sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return std::nullopt;
     Connection exporter(config_, context_, Connection::Kind::kReplication, sql_.same_server(), stop_);
     exporter.limit_waits(deadline_after(context_, kStandbySlotWait), "If the primary is idle, run SELECT pg_log_standby_snapshot() on it.");
     const Rows slot = exporter.query(
         fmt::format("CREATE_REPLICATION_SLOT sluice_snapshot_{} TEMPORARY LOGICAL pgoutput EXPORT_SNAPSHOT", PQbackendPID(exporter.get())));
-    sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET TRANSACTION SNAPSHOT " + quote(slot.view(0, 2), '\''));
+    sql_.query(fmt::format("{}; SET TRANSACTION SNAPSHOT {}", kBeginSnapshot, string_literal(slot.view(0, 2))));
     return Visibility::before(sql_.query("SELECT $1::pg_lsn - '0/0'", {slot.text(0, 1)}).number(0, 0));
   }
 
@@ -65,7 +75,7 @@ class ChunkQuery {
 
   // The end of the range comes from the index first, so that another connection can start on the next range.
   std::string range(Key& last) {
-    std::string condition = chunk_.after.empty() ? "" : fmt::format(" AND ({}) > {}", select_.key_list(), select_.key_value(chunk_.after));
+    std::string condition = select_.after(chunk_.after);
     const Rows end = sql_.query(fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", select_.key_list(),
                                             select_.from(), condition, chunk_.rows_max - 1));
     if (end.empty()) return condition;
@@ -118,7 +128,7 @@ class ChunkQuery {
   const TableDefinition& table_;
   const std::stop_token& stop_;
   const std::vector<std::size_t> key_ = key_positions(table_);
-  TableSelect select_{sql_, table_};
+  TableSelect select_{table_};
 };
 
 }  // namespace
@@ -130,14 +140,23 @@ void Chunk::abandon() {
 }
 
 ChunkReaders::ChunkReaders(const CdcConfig& config, const Context& context, Connection::Options server)
-    : config_(config), context_(context), server_(std::move(server)) {
-  for (std::int64_t i = 0; i < config.snapshot_readers; ++i) threads_.emplace_back(std::bind_front(&ChunkReaders::serve, this));
+    : config_(config), context_(context), server_(std::move(server)), readers_(config.jobs) {
+  for (std::int64_t i = 0; i < config.jobs; ++i) threads_.emplace_back(std::bind_front(&ChunkReaders::serve, this));
 }
 
 void ChunkReaders::submit(std::shared_ptr<Chunk> chunk) {
   const std::scoped_lock lock(mutex_);
   queue_.push_back(std::move(chunk));
   submitted_.notify_one();
+}
+
+bool ChunkReaders::hand_over(const std::shared_ptr<Chunk>& chunk) {
+  const std::scoped_lock lock(mutex_);
+  if (readers_ == 1) return false;
+  --readers_;
+  queue_.push_front(chunk);
+  submitted_.notify_one();
+  return true;
 }
 
 void ChunkReaders::serve(const std::stop_token& stop) {
@@ -156,6 +175,7 @@ void ChunkReaders::serve(const std::stop_token& stop) {
       }
       if (!ChunkQuery(config_, context_, *sql, *chunk, stop).run()) sql.reset();
     } catch (const std::exception& error) {
+      if (!sql && hand_over(chunk)) return;
       sql.reset();
       const auto* const known = dynamic_cast<const OutcomeError*>(&error);
       const std::scoped_lock chunk_lock(chunk->mutex);

@@ -50,6 +50,8 @@ class ChunkReaders {
 
  private:
   void serve(const std::stop_token& stop);
+  // Retires a reader that cannot connect, and leaves its chunk to the others. Returns false for the last reader.
+  [[nodiscard]] bool hand_over(const std::shared_ptr<Chunk>& chunk);
 
   const CdcConfig& config_;
   const Context& context_;
@@ -57,6 +59,7 @@ class ChunkReaders {
   std::mutex mutex_;
   std::condition_variable_any submitted_;
   std::deque<std::shared_ptr<Chunk>> queue_;
+  std::int64_t readers_;  // that have not retired
   std::vector<std::jthread> threads_;
 };
 

@@ -1,11 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+#include <set>
 #include <string>
 
 #include "catalog/table_definition.hpp"
 
 namespace sluice::postgres {
+
+// The tables that any transaction was writing at one moment.
+class WrittenTables {
+ public:
+  explicit WrittenTables(Connection& sql);
+
+  // Always true on a standby.
+  [[nodiscard]] bool may_include(const TableDefinition& table) const;
+
+ private:
+  std::set<Oid> oids_;  // has 0 on a standby
+};
 
 // The transactions that were writing a table at one moment. The stream omits what they wrote before the table was published, so its
 // snapshot must wait for them.

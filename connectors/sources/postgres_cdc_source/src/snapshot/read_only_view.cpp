@@ -10,14 +10,11 @@
 
 #include "event_writer.hpp"
 #include "snapshot/chunk_reader.hpp"
-#include "snapshot/table_select.hpp"
 
 namespace sluice::postgres {
 namespace {
 
 constexpr std::string_view kLockTimeoutState = "55P03";
-// It also frees the locks that the read has taken on indexes.
-constexpr const char* kLeaveSavepoint = "ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table";
 // A query returns the rows that it would in psql.
 constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT";
 
@@ -29,7 +26,7 @@ bool needs_new_snapshot(const SqlError& error) {
 
 }  // namespace
 
-ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context) : config_(config), sql_(config, context) {
+ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context) : config_(config), context_(context), sql_(config, context) {
   sql_.set_up(Workload::kLongRead);
   const Rows facts = sql_.query(R"(
       SELECT system_identifier || '/' || current_database(),
@@ -52,7 +49,7 @@ std::int64_t ReadOnlyView::read_position() {
 }
 
 ReadOnlyView::Listing ReadOnlyView::list() {
-  sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
+  sql_.query(kBeginSnapshot);
   Listing listing = describe();
   sql_.query("COMMIT");
   return listing;
@@ -112,31 +109,56 @@ void ReadOnlyView::add_query(QueryRead query, Listing& listing) {
 // TRUNCATE and rewriting migrations make a table look empty to an older snapshot. LOCK does not start the snapshot, so the locks precede
 // it. A table without a lock is checked when it is read: the user may have only column grants, and other sessions need the lock table too.
 ReadOnlyView::Listing ReadOnlyView::begin(const std::set<std::string>& ids) {
-  sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = '10s'");
+  sql_.query(fmt::format("{}; SET LOCAL lock_timeout = '10s'", kBeginSnapshot));
+  std::vector<std::shared_ptr<const TableDefinition>> readable;
   std::size_t locks = 0;
   for (const auto& table : tables_) {
     if (!ids.contains(table->name.sql())) continue;
     locks += 1 + (table->partitioned ? table->members.size() : 0);
     if (locks > locks_max_) break;
-    lock(*table);
+    if (table->unreadable) {
+      lock(TableSpan(&table, 1));
+    } else {
+      readable.push_back(table);
+    }
+  }
+  if (readable.size() < 2 || !lock(readable)) {
+    for (const auto& table : readable) lock(TableSpan(&table, 1));
   }
   Listing listing = describe();
   if (holds_unchecked_text(sql_)) sql_.query("SET LOCAL client_encoding = SQL_ASCII");
   return listing;
 }
 
-void ReadOnlyView::lock(const TableDefinition& table) {
+bool ReadOnlyView::lock(TableSpan tables) {
+  const bool waits = tables.size() == 1;
+  std::string list;
+  for (const auto& table : tables) append_item(list, (table->partitioned ? "" : "ONLY ") + table->name.sql());
   try {
-    sql_.query(fmt::format("SAVEPOINT one_table; LOCK TABLE {}{} IN ACCESS SHARE MODE; RELEASE SAVEPOINT one_table",
-                           table.partitioned ? "" : "ONLY ", table.name.sql()));
+    sql_.query(fmt::format("SAVEPOINT one_table; LOCK TABLE {} IN ACCESS SHARE MODE{}; RELEASE SAVEPOINT one_table", list,
+                           waits ? "" : " NOWAIT"));
   } catch (const SqlError& error) {
-    if (error.sqlstate() == kLockTimeoutState) {
-      throw ConnectorError("postgres.snapshot", fmt::format("another session has locked table {}", table.name.sql()),
+    if (waits && error.sqlstate() == kLockTimeoutState) {
+      throw ConnectorError("postgres.snapshot", fmt::format("another session has locked table {}", tables.front()->name.sql()),
                            {.hint = "The connector retries. Wait for the migration, or end its transaction."});
     }
-    if (needs_new_snapshot(error)) throw;
+    if (error.sqlstate() != kLockTimeoutState && needs_new_snapshot(error)) throw;
     sql_.query(kLeaveSavepoint);
+    return false;
   }
+  for (const auto& table : tables) locked_.insert(table->name.oid);
+  return true;
+}
+
+// A query comes before or after all tables, so it finds the connection free.
+void ReadOnlyView::expect(const std::deque<std::size_t>& tables) {
+  std::vector<std::shared_ptr<const TableDefinition>> due;
+  for (const std::size_t index : tables) {
+    if (!queries_.contains(index)) due.push_back(tables_.at(index));
+  }
+  // select() cannot use the connection between the tables of a group.
+  if (!due.empty()) due.front()->types->look_up(sql_);
+  reads_.emplace(config_, context_, sql_, std::move(due), locked_);
 }
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit, std::int64_t time_us) {
@@ -165,20 +187,13 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit
           .order = !table_ ? 0 : order.value()};
 }
 
-// A sort would send no row until it has read the whole table, and would fill the server's disk.
 void ReadOnlyView::open(const Key& after) {
   if (query_ != nullptr) {
     sql_.query(kEnterQuery);
     return sql_.stream(query_->sql);
   }
   try {
-    sql_.query("SAVEPOINT one_table; SET LOCAL enable_sort = off");
-    TableSelect select(sql_, *table_);
-    select.lock();
-    std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_->name.oid));
-    if (!after.empty()) condition += fmt::format(" AND ({}) > {}", select.key_list(), select.key_value(after));
-    width_ = select.width();
-    binary_ = select.start_copy(condition, /*in_key_order=*/!table_->key_order.empty(), allows_typed_cells_);
+    reads_->open(*table_, after, allows_typed_cells_);
   } catch (const SqlError& error) {
     abandon_table(error);
   }
@@ -207,22 +222,11 @@ bool ReadOnlyView::next(Tuple& row) {
 }
 
 bool ReadOnlyView::next_of_table(Tuple& row) {
-  std::optional<std::string_view> line;
   try {
-    line = sql_.next_copy_row();
-    while (line && binary_ && !binary_->decode(*line, row)) line = sql_.next_copy_row();
+    return reads_->next(row);
   } catch (const SqlError& error) {
     abandon_table(error);
   }
-  if (!line) {
-    sql_.query(kLeaveSavepoint);
-    return false;
-  }
-  if (binary_) return true;
-  block_.clear();
-  block_.add_copy_row(*line, width_);
-  block_.read(0, row);
-  return true;
 }
 
 void ReadOnlyView::abandon_table(const SqlError& error) {

@@ -4,19 +4,19 @@
 #include "catalog/catalog.hpp"
 #include "connectors/lib/cdc/padding.hpp"
 #include "connectors/lib/cdc/snapshot_view.hpp"
-#include "snapshot/binary_rows.hpp"
 #include "snapshot/query_read.hpp"
-#include "snapshot/row_block.hpp"
+#include "snapshot/table_reads.hpp"
 
 namespace sluice::postgres {
 
-// Reads tables in one REPEATABLE READ transaction, with one COPY each. It needs only SELECT, and works on a standby.
+// Reads tables in the snapshot of one REPEATABLE READ transaction. It needs only SELECT, and works on a standby.
 class ReadOnlyView final : public cdc::SnapshotView {
  public:
   ReadOnlyView(const CdcConfig& config, const Context& context);
 
   [[nodiscard]] Listing list() override;
   [[nodiscard]] Listing begin(const std::set<std::string>& ids) override;
+  void expect(const std::deque<std::size_t>& tables) override;
   [[nodiscard]] Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) override;
   void allow_typed_cells(bool is_allowed) override { allows_typed_cells_ = is_allowed; }
   void open(const Key& after) override;
@@ -28,12 +28,14 @@ class ReadOnlyView final : public cdc::SnapshotView {
   void add_query(QueryRead query, Listing& listing);
   [[nodiscard]] bool next_of_query(Tuple& row);
   [[nodiscard]] bool next_of_table(Tuple& row);
-  void lock(const TableDefinition& table);
+  // Locks all the tables or none, and returns which. It waits only for a single table.
+  bool lock(TableSpan tables);
   // Throws RecordError if the snapshot has survived the error of the current table, and otherwise the error itself.
   // Call it only from the handler that has caught `error`.
   [[noreturn]] void abandon_table(const SqlError& error);
 
   const CdcConfig& config_;
+  const Context& context_;
   Connection sql_;
   Catalog catalog_{config_, sql_};
   std::string origin_;
@@ -45,11 +47,10 @@ class ReadOnlyView final : public cdc::SnapshotView {
   const QueryRead* query_ = nullptr;          // instead of table_
   Rows query_row_;
   std::vector<std::string> utc_cells_;
-  std::size_t width_ = 0;
   cdc::PaddingTrimmer trimmer_;
-  RowBlock block_;
   bool allows_typed_cells_ = false;
-  std::optional<BinaryRows> binary_;
+  std::set<Oid> locked_;
+  std::optional<TableReads> reads_;
 };
 
 }  // namespace sluice::postgres

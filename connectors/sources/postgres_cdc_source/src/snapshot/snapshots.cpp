@@ -29,7 +29,7 @@ bool Snapshots::step(std::uint64_t stored_revision) {
     const auto turn = running_.upper_bound(last_served_);
     const Oid oid = last_served_ = (turn == running_.end() ? running_.begin() : turn)->first;
     try {
-      const TableSnapshot::Progress progress = running_.at(oid)->step(std::cmp_less_equal(chunks, config_.snapshot_readers));
+      const TableSnapshot::Progress progress = running_.at(oid)->step(std::cmp_less_equal(chunks, config_.jobs));
       if (progress == TableSnapshot::Progress::kWaiting) continue;
       if (progress == TableSnapshot::Progress::kFinished) running_.erase(oid);
       // A table without a key starts again after each failure, so sending rows is no progress.
@@ -78,9 +78,9 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
     const bool due = definition && tracker_.required_revision(oid) <= stored_revision &&
                      (failure == failures_.end() || now >= failure->second.retry_at_ns);
     // A few rows need not wait for whole tables.
-    const bool has_turn = std::cmp_less(running_.size(), config_.snapshot_readers) || table->step == TableState::Step::kStreaming;
+    const bool has_turn = std::cmp_less(running_.size(), config_.jobs) || table->step == TableState::Step::kStreaming;
     if (!due || !has_turn || running_.contains(oid)) continue;
-    if (table->step == TableState::Step::kWaiting && !writers_have_ended(*definition)) continue;
+    if (table->step == TableState::Step::kWaiting && !writers_have_ended(*definition, stored_revision)) continue;
     if (!readers_) readers_.emplace(config_, context_, sql_.same_server());
     // A reader of whole transactions must not see the other tables advance without this one.
     const bool exclusive = exclusive_.contains(oid) || (config_.whole_transactions && table->reload);
@@ -98,6 +98,7 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
   if (any_work || !running_.empty()) return;
   readers_.reset();
   fences_.clear();
+  unwritten_.clear();
   if (!any_held) idle_revision_ = state_.capture->revision;
 }
 
@@ -105,8 +106,22 @@ bool Snapshots::is_busy() const {
   return std::ranges::any_of(running_, [](const auto& entry) { return !entry.second->is_current() || !entry.second->is_throttled(); });
 }
 
-bool Snapshots::writers_have_ended(const TableDefinition& table) {
+void Snapshots::find_unwritten(std::uint64_t stored_revision) {
+  const WrittenTables written(sql_);
+  for (const auto& [oid, table] : state_.capture->tables) {
+    const auto definition = table->step == TableState::Step::kWaiting ? tracker_.definition(oid) : nullptr;
+    const std::uint64_t revision = tracker_.required_revision(oid);
+    if (definition && !definition->blocked && revision <= stored_revision && !written.may_include(*definition)) unwritten_[oid] = revision;
+  }
+}
+
+bool Snapshots::writers_have_ended(const TableDefinition& table, std::uint64_t stored_revision) {
   const Oid oid = table.name.oid;
+  if (!unwritten_.contains(oid) && !fences_.contains(oid)) find_unwritten(stored_revision);
+  if (const auto found = unwritten_.extract(oid); found && found.mapped() == tracker_.required_revision(oid)) {
+    fences_.erase(oid);
+    return true;
+  }
   Fence& fence = fences_[oid];
   if (!fence.writers || fence.revision != tracker_.required_revision(oid)) {
     fence = {.revision = tracker_.required_revision(oid),

@@ -54,7 +54,8 @@ class Snapshots {
     std::unique_ptr<OpenWriters> writers = {};
   };
 
-  [[nodiscard]] bool writers_have_ended(const TableDefinition& table);
+  void find_unwritten(std::uint64_t stored_revision);
+  [[nodiscard]] bool writers_have_ended(const TableDefinition& table, std::uint64_t stored_revision);
   void start_due(std::uint64_t stored_revision);
   void interrupt(Oid table);
   void queue_incomplete_row(Oid table, const pgoutput::Change& change, const TableLayout& layout);
@@ -70,7 +71,8 @@ class Snapshots {
   std::map<Oid, std::unique_ptr<TableSnapshot>> running_;
   std::map<Oid, Failure> failures_;
   std::map<Oid, Fence> fences_;
-  std::set<Oid> exclusive_;  // tables without a key whose changes did not fit in memory during a read
+  std::map<Oid, std::uint64_t> unwritten_;  // the revisions of due snapshots that need no fence, because their table had no writer
+  std::set<Oid> exclusive_;                 // tables without a key whose changes did not fit in memory during a read
   Oid last_served_ = 0;
   std::uint64_t scanned_revision_ = 0;
   std::uint64_t idle_revision_ = 0;

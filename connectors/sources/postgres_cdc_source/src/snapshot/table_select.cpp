@@ -8,11 +8,12 @@
 #include <sluice/blocks/typed.hpp>
 #include <sluice/change/postgres_oids.hpp>
 
+#include "catalog/catalog.hpp"
 #include "snapshot/chunk_reader.hpp"
 
 namespace sluice::postgres {
 
-TableSelect::TableSelect(Connection& sql, const TableDefinition& table) : sql_(sql), table_(table), key_(key_positions(table)) {
+TableSelect::TableSelect(const TableDefinition& table) : table_(table), key_(key_positions(table)) {
   for (std::size_t i = 0; i < table_.columns.size(); ++i) {
     if (table_.shape.excluded.contains(table_.shape.columns[i])) continue;
     append_item(select_list_, quote(table_.columns[i].name));
@@ -22,9 +23,33 @@ TableSelect::TableSelect(Connection& sql, const TableDefinition& table) : sql_(s
   from_ = (table_.partitioned ? "" : "ONLY ") + table_.name.sql();
 }
 
+void TableSelect::queue_lock(Pipeline& pipeline, const Connection& sql, const std::string& publication) {
+  const std::string table = std::to_string(table_.name.oid);
+  first_result_ = pipeline.add(fmt::format("SELECT {} FROM {} LIMIT 0", select_list_, from_));
+  // The key's comparison operators may belong to an extension outside the search path.
+  pipeline.add(R"(
+      SELECT EXISTS (SELECT FROM pg_class WHERE oid = ANY ($1::oid || ARRAY(SELECT relid::oid FROM pg_partition_tree($1::oid)))
+                     AND relfilenode <> pg_relation_filenode(oid)),
+        set_config('search_path', concat_ws(', ', 'pg_catalog', (
+          SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ')
+          FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
+          WHERE indrelid = $1::oid AND (indisprimary OR indisreplident))), true))",
+               {table});
+  std::string types;
+  for (const std::size_t position : key_) {
+    const SourceColumn& column = table_.columns[selected_[position]];
+    append_item(types, fmt::format("format_type({}::oid, {})", column.type, column.modifier));
+  }
+  pipeline.add("SELECT " + types);
+  if (!publication.empty() && PQserverVersion(sql.get()) >= kRowFiltersVersion)
+    filter_result_ = pipeline.add(kRowFilterQuery, {publication, table});
+}
+
 // A migration can commit between the snapshot and the lock. Names then refer to other objects, and a rewritten table looks empty.
-void TableSelect::lock() {
-  const Rows shape = sql_.query(fmt::format("SELECT {} FROM {} LIMIT 0", select_list_, from_));
+void TableSelect::check_lock(const std::vector<Rows>& results) {
+  const Rows& shape = results.at(first_result_);
+  const Rows& facts = results.at(first_result_ + 1);
+  const Rows& types = results.at(first_result_ + 2);
   plan_binary_copy(shape);
   bool changed = false;
   for (std::size_t i = 0; i < selected_.size(); ++i) {
@@ -32,26 +57,17 @@ void TableSelect::lock() {
     changed =
         changed || PQftable(shape.get(), field) != table_.name.oid || PQftablecol(shape.get(), field) != table_.shape.columns[selected_[i]];
   }
-  // The key's comparison operators may belong to an extension outside the search path.
-  const Rows facts = sql_.query(R"(
-      SELECT EXISTS (SELECT FROM pg_class WHERE oid IN (SELECT $1::oid UNION SELECT relid::oid FROM pg_partition_tree($1::oid))
-                     AND relfilenode <> pg_relation_filenode(oid)),
-        set_config('search_path', concat_ws(', ', 'pg_catalog', (
-          SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ')
-          FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
-          WHERE indrelid = $1::oid AND (indisprimary OR indisreplident))), true))",
-                                {std::to_string(table_.name.oid)});
   if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");
+  search_path_ = facts.text(0, 1);
+  for (int i = 0; i < PQnfields(types.get()); ++i) key_types_.push_back(types.text(0, i));
+  if (filter_result_ && !results.at(*filter_result_).empty()) filter_ = results.at(*filter_result_).text(0, 0);
 }
 
-std::string TableSelect::key_value(const Key& key) {
-  if (key_types_.empty()) {
-    for (const std::size_t position : key_) {
-      const SourceColumn& column = table_.columns[selected_[position]];
-      key_types_.push_back(
-          sql_.query("SELECT format_type($1, $2)", {std::to_string(column.type), std::to_string(column.modifier)}).text(0, 0));
-    }
-  }
+std::string TableSelect::after(const Key& key) const {
+  return key.empty() ? "" : fmt::format(" AND ({}) > {}", key_list_, key_value(key));
+}
+
+std::string TableSelect::key_value(const Key& key) const {
   std::string list;
   for (std::size_t i = 0; i < key_.size(); ++i) append_item(list, fmt::format("{}::{}", string_literal(key.at(i)), key_types_[i]));
   return '(' + list + ')';
@@ -81,12 +97,12 @@ void TableSelect::plan_binary_copy(const Rows& shape) {
   if (typed <= printed) binary_list_.clear();
 }
 
-std::optional<BinaryRows> TableSelect::start_copy(std::string_view condition, bool in_key_order, bool allows_typed_cells) {
+TableSelect::Copy TableSelect::copy(std::string_view terms, bool in_key_order, bool allows_typed_cells) const {
   const bool is_binary = allows_typed_cells && !binary_list_.empty();
   const std::string order = in_key_order ? "ORDER BY " + key_list_ : "";
-  sql_.query(fmt::format("COPY (SELECT {} FROM {} WHERE {} {}) TO STDOUT{}", is_binary ? binary_list_ : select_list_, from_, condition,
-                         order, is_binary ? " (FORMAT binary)" : ""));
-  return is_binary ? std::optional(BinaryRows(binary_types_)) : std::nullopt;
+  return {.statement = fmt::format("COPY (SELECT {} FROM {} WHERE ({}){} {}) TO STDOUT{}", is_binary ? binary_list_ : select_list_, from_,
+                                   filter_, terms, order, is_binary ? " (FORMAT binary)" : ""),
+          .binary = is_binary ? std::optional(BinaryRows(binary_types_)) : std::nullopt};
 }
 
 }  // namespace sluice::postgres

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cdc_state.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 #include "snapshot/binary_rows.hpp"
 
 namespace sluice::postgres {
@@ -13,16 +14,25 @@ namespace sluice::postgres {
 // Builds the statements that read a table's snapshot rows. Use it within one transaction.
 class TableSelect {
  public:
-  TableSelect(Connection& sql, const TableDefinition& table);
+  struct Copy {
+    std::string statement;
+    std::optional<BinaryRows> binary;  // the decoder, unless the rows are text
+  };
 
-  // Locks the table, and sets the transaction's search path for its key. Throws ConnectorError if it has changed since the snapshot.
-  void lock();
+  explicit TableSelect(const TableDefinition& table);
+
+  // Adds statements that lock the table, and set the transaction's search path for its key. The other statements need that path.
+  void queue_lock(Pipeline& pipeline, const Connection& sql, const std::string& publication);
+  // Takes the pipeline's results, which the functions below need. Throws ConnectorError if the table has changed since the snapshot.
+  void check_lock(const std::vector<Rows>& results);
   // The key as a row of typed literals, because COPY takes no parameters.
-  [[nodiscard]] std::string key_value(const Key& key);
-  // Starts a COPY of the rows that meet the condition. Connection::next_copy_row returns them.
-  // Returns their decoder if the COPY is binary, which needs `allows_typed_cells` and an earlier lock().
-  [[nodiscard]] std::optional<BinaryRows> start_copy(std::string_view condition, bool in_key_order, bool allows_typed_cells);
+  [[nodiscard]] std::string key_value(const Key& key) const;
+  // The term, starting with AND, for the rows after a key. Empty for an empty key.
+  [[nodiscard]] std::string after(const Key& key) const;
+  // A COPY of the published rows. `terms` is empty, or starts with AND.
+  [[nodiscard]] Copy copy(std::string_view terms, bool in_key_order, bool allows_typed_cells) const;
 
+  [[nodiscard]] const std::string& search_path() const { return search_path_; }
   [[nodiscard]] const std::string& from() const { return from_; }
   [[nodiscard]] const std::string& key_list() const { return key_list_; }
   [[nodiscard]] std::size_t width() const { return selected_.size(); }
@@ -30,7 +40,6 @@ class TableSelect {
  private:
   void plan_binary_copy(const Rows& shape);
 
-  Connection& sql_;
   const TableDefinition& table_;
   const std::vector<std::size_t> key_;
   std::vector<std::size_t> selected_;  // positions in table_.columns
@@ -40,6 +49,10 @@ class TableSelect {
   std::string key_list_;
   std::string from_;
   std::vector<std::string> key_types_;
+  std::string search_path_;
+  std::string filter_ = "true";
+  std::size_t first_result_ = 0;
+  std::optional<std::size_t> filter_result_;
 };
 
 }  // namespace sluice::postgres
