@@ -127,23 +127,27 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
     throw ConfigError("/connection", fmt::format("the server is older than PostgreSQL {}", config.oldest_server));
   watch_ = std::make_unique<sql::SessionWatch>(context, socket_, "postgres.connection");
   if (kind == Kind::kProbe) return;
-  if (kind == Kind::kSql && shares_session(config)) {
+  const std::string identity = first_cell(*this, kSessionIdentity);
+  // A pooler makes up the process id that it sends at login.
+  const std::string pid = identity.empty() ? first_cell(*this, "SELECT pg_backend_pid()") : identity.substr(0, identity.find(' '));
+  if (kind == Kind::kSql && pid != std::to_string(PQbackendPID(get())) && shares_session(config)) {
     throw ConfigError("/connection",
                       fmt::format("{}:{} is a pooler in transaction or statement mode, which would pass this connector's session "
                                   "settings and locks to other clients",
                                   PQhost(get()), PQport(get())),
                       "Connect directly to PostgreSQL, or use a pool in session mode (PgBouncer: pool_mode = session).");
   }
-  set_up(Workload::kCommon);
-  start_watch(config);
+  start_session(config, identity);
 }
 
-void Connection::start_watch(const ConnectionConfig& config) {
+void Connection::start_session(const ConnectionConfig& config, const std::string& first_identity) {
   const sql::Query own = std::bind_front(first_cell, std::ref(*this));
   const std::uint64_t token = sql::new_session_token();
-  const std::string identity = own(fmt::format("{}, pg_try_advisory_lock({})", kSessionIdentity, token));
+  const std::string setup = session_setup(Workload::kCommon, PQserverVersion(get()));
+  const std::string identity = own(fmt::format("{}{}, pg_try_advisory_lock({})", setup, kSessionIdentity, token));
+  if (identity.empty()) query(setup);  // the error has undone it
   // A proxy that sends plain reads to a standby has two sessions, and one is idle while the other works.
-  if (identity.empty() || own(kSessionIdentity) != identity) return watch_->disable();
+  if (identity.empty() || (identity != first_identity && own(kSessionIdentity) != identity)) return watch_->disable();
   sql::ServerSession session = describe_session(context_.connector_key(), identity, token, PQparameterStatus(get(), "application_name"));
   sql::end_abandoned_sessions(session.owner, own);
   watch_->start(std::move(session), [config, &context = context_, server = same_server()](const std::stop_token& stop) -> sql::Query {
@@ -154,8 +158,6 @@ void Connection::start_watch(const ConnectionConfig& config) {
 
 // A pooler does not report its mode. The session is shared if this client moves to another one, or a second client gets it.
 bool Connection::shares_session(const ConnectionConfig& config) {
-  // A pooler makes up the process id that it sends at login.
-  if (query("SELECT pg_backend_pid()").view(0, 0) == std::to_string(PQbackendPID(get()))) return false;
   // Some proxies pin a client to its session at the first SET.
   query("SET debug_pretty_print TO DEFAULT");
   const std::string session = query(kSessionIdentity).text(0, 0);
@@ -249,22 +251,8 @@ Connection::Options Connection::same_server() const {
   return {{"host", PQhost(get())}, {"hostaddr", PQhostaddr(get())}, {"port", port.empty() ? "5432" : port}};
 }
 
-void Connection::send(const std::string& sql, const Parameters& parameters) {
-  if (parameters.empty()) {
-    require(PQsendQuery(get(), sql.c_str()) == 1);
-    return;
-  }
-  std::vector<const char*> values(parameters.size());
-  std::ranges::transform(parameters, values.begin(), [](const std::string& value) { return value.c_str(); });
-  require(PQsendQueryParams(get(), sql.c_str(), static_cast<int>(values.size()), nullptr, values.data(), nullptr, nullptr, 0) == 1);
-}
-
-Rows Connection::query(const std::string& sql, const Parameters& parameters) {
-  send(sql, parameters);
-  return finish();
-}
-
 void Connection::query_without_timeout(const std::string& sql) {
+  forget_reads();
   send(sql, {});
   flush();
   Rows last;

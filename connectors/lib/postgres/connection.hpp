@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -79,10 +81,12 @@ class SqlError : public ConnectorError {
   Object object_;
 };
 
-// Owns one PGresult, or none.
+// One PGresult, or none. Copies share it.
 class Rows {
  public:
-  explicit Rows(PGresult* result = nullptr) : result_(result, PQclear) {}
+  explicit Rows(PGresult* result = nullptr) {
+    if (result != nullptr) result_.reset(result, PQclear);
+  }
 
   explicit operator bool() const { return result_ != nullptr; }
   [[nodiscard]] PGresult* get() const { return result_.get(); }
@@ -100,7 +104,7 @@ class Rows {
   void check() const;
 
  private:
-  std::unique_ptr<PGresult, void (*)(PGresult*)> result_;
+  std::shared_ptr<PGresult> result_;
 };
 
 // A non-blocking libpq connection whose waits end when the connector is cancelled. The session starts with Workload::kCommon.
@@ -123,6 +127,7 @@ class Connection {
 
   void set_up(Workload workload) { query(session_setup(workload, PQserverVersion(get()))); }
 
+  void set_timeout(Duration timeout) { timeout_ = timeout; }
   // After the deadline, every wait throws an error with this hint.
   void limit_waits(std::uint64_t deadline_ns, std::string hint) { limit_ = {deadline_ns, std::move(hint)}; }
 
@@ -137,6 +142,45 @@ class Connection {
   // If another COPY of the same query follows, finish() then starts that one.
   [[nodiscard]] std::optional<std::string_view> next_copy_row(bool is_last_copy = true);
 
+  // Queued commands travel with the next query, which throws their first error. The server skips the commands after an error.
+  // Each is one statement other than COPY. A receiver also gets a failed result; it must not throw or use the connection.
+  using Receiver = std::function<void(const Rows&)>;
+  void enqueue(const std::string& sql, const Parameters& parameters = {}, Receiver receiver = {});
+  // `send` calls one of libpq's PQsend functions.
+  template <typename Send>
+  void enqueue_call(Send send, Receiver receiver = {}) {
+    if (queue_.empty()) {
+      queues_in_transaction_ = in_transaction();
+      require(PQenterPipelineMode(get()) == 1);
+    }
+    require(send(get()) == 1);
+    queue_.push_back({.receiver = std::move(receiver)});
+  }
+  // Ends the implicit transaction of the queued commands. The later commands run even after an error.
+  void enqueue_sync();
+  // Waits for the queued commands. `drain` returns their first error, and `settle` throws it.
+  Rows drain();
+  void settle() { drain().check(); }
+  // Queues BEGIN.
+  void begin();
+  [[nodiscard]] bool in_transaction() const { return queue_.empty() ? PQtransactionStatus(get()) != PQTRANS_IDLE : queues_in_transaction_; }
+  // Queues the statement in a transaction, and otherwise runs it at once.
+  void execute(const std::string& sql);
+
+  // Like query, for one statement that changes nothing. A transaction keeps the result until a query or forget_reads.
+  // The server keeps the plan of a statement with parameters, so its text must be a constant.
+  Rows read(const std::string& sql, const Parameters& parameters = {});
+  // Like read, but does not keep the result.
+  Rows read_once(const std::string& sql);
+  // Queues a later read, so that it needs no round trip of its own.
+  void expect(const std::string& sql, const Parameters& parameters = {});
+  void forget_reads() { reads_.clear(); }
+  // The subject of a read is its first parameter, or else its text.
+  void forget_reads(const std::string& subject) { reads_.erase(subject); }
+  void deallocate_all();
+
+  // Starts a query, whose result finish returns. It keeps the results of reads.
+  void send(const std::string& sql, const Parameters& parameters = {});
   // The next result, unchecked, as PQgetResult returns it.
   [[nodiscard]] Rows next_result();
   // Reads all results of the current command, then throws if it failed.
@@ -151,14 +195,21 @@ class Connection {
   [[nodiscard]] sql::SessionWatch& watch() const { return *watch_; }
 
  private:
+  struct Command {
+    Receiver receiver;
+    bool has_sync = false;
+  };
+  using Reads = std::map<std::pair<std::string, Parameters>, std::shared_ptr<Rows>>;  // without a result while they are queued
+
   // Returns false on a timeout.
   [[nodiscard]] bool connect(const ConnectionConfig& config, const Options& options);
   // Adds options that leave out the current host. Returns false if none is left.
   [[nodiscard]] bool skip_host(Options& options) const;
   // Detects a pooler in transaction or statement mode, and leaves no session state.
   [[nodiscard]] bool shares_session(const ConnectionConfig& config);
-  void start_watch(const ConnectionConfig& config);
-  void send(const std::string& sql, const Parameters& parameters);
+  // Applies Workload::kCommon, and starts the watch.
+  void start_session(const ConnectionConfig& config, const std::string& first_identity);
+  Rows receive(bool has_sync);
   // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
   void await_input(std::uint64_t& deadline);
 
@@ -170,6 +221,11 @@ class Connection {
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   std::unique_ptr<char, void (*)(void*)> copy_row_{nullptr, PQfreemem};
   int socket_ = -1;
+  std::vector<Command> queue_;
+  bool queues_in_transaction_ = false;
+  std::map<std::string, Reads> reads_;                 // by subject
+  std::map<std::string, std::string> prepared_reads_;  // the name of each text
+  std::uint64_t prepared_count_ = 0;
 };
 
 inline constexpr std::size_t kIdentifierBytesMax = 63;

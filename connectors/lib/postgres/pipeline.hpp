@@ -31,7 +31,6 @@ class Pipeline {
 
  private:
   std::vector<Rows> exchange(bool syncs_each);
-  Rows receive(bool has_sync);
 
   Connection& connection_;
   std::vector<std::pair<std::string, Connection::Parameters>> statements_;

@@ -18,12 +18,12 @@ constexpr const char* kRevokeAllGrants = R"(
             FROM pg_class r, aclexplode(r.relacl) WHERE grantee <> r.relowner AND r.oid = ANY (c.oid || ARRAY(
               SELECT objid FROM pg_depend WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass
                 AND refobjid = c.oid AND deptype = 'i')))
-    FROM pg_class c WHERE c.oid = to_regclass($1) AND pg_has_role(c.relowner, 'USAGE'))";
+    FROM pg_class c WHERE c.oid = to_regclass({table}) AND pg_has_role(c.relowner, 'USAGE'))";
 
 constexpr const char* kRevokeDefaultGrants = R"(
     SELECT string_agg(DISTINCT format('REVOKE ALL ON %s FROM %s CASCADE;', c.oid::regclass, {name}), '')
     FROM pg_class c, aclexplode(relacl) g
-    WHERE c.oid = to_regclass($1) AND pg_has_role(relowner, 'USAGE') AND obj_description(c.oid, 'pg_class') IS NULL
+    WHERE c.oid = to_regclass({table}) AND pg_has_role(relowner, 'USAGE') AND obj_description(c.oid, 'pg_class') IS NULL
       AND g.grantee IN (SELECT grantee FROM ({defaults}) defaults)
       AND NOT EXISTS (SELECT FROM aclexplode(relacl) w, pg_roles u
         WHERE w.grantee = g.grantee AND w.privilege_type = 'INSERT' AND rolcanlogin AND NOT pg_has_role(u.oid, relowner, 'USAGE')
@@ -33,17 +33,21 @@ constexpr const char* kRevokeDefaultGrants = R"(
 constexpr const char* kGrantDefaults = R"(
     SELECT string_agg(format('GRANT %s ON %s TO %s%s;', privilege_type, c.oid::regclass, {name},
                              CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END), '' ORDER BY grantee)
-    FROM pg_class c, LATERAL ({defaults}) defaults WHERE c.oid = to_regclass($1) HAVING count(*) > 0)";
+    FROM pg_class c, LATERAL ({defaults}) defaults WHERE c.oid = to_regclass({table}) HAVING count(*) > 0)";
 
 // Each of the queries above returns its statements in one row, or no row if the table must stay as it is.
-Rows privilege_changes(Connection& sql, const char* query, const std::string& table) {
-  return sql.query(fmt::format(fmt::runtime(query), fmt::arg("name", kGranteeName), fmt::arg("defaults", kDefaultGrants)), {table});
+std::string privilege_query(const char* query, const std::string& table) {
+  return fmt::format(fmt::runtime(query), fmt::arg("name", kGranteeName), fmt::arg("defaults", kDefaultGrants),
+                     fmt::arg("table", string_literal(table)));
 }
 
 // The comment tells the table from one of an earlier release. Its lock also orders concurrent revocations, which would fail.
+std::string marking_statements(const std::string& table, const Rows& changes) {
+  return changes.empty() ? "" : fmt::format("COMMENT ON TABLE {} IS 'Private table of Sluice'; {}", table, changes.view(0, 0));
+}
+
 void mark_and_revoke(Connection& sql, const char* query, const std::string& table) {
-  if (const Rows changes = privilege_changes(sql, query, table); !changes.empty())
-    sql.query(fmt::format("COMMENT ON TABLE {} IS 'Private table of Sluice'; {}", table, changes.view(0, 0)));
+  if (const Rows changes = sql.query(privilege_query(query, table)); !changes.empty()) sql.query(marking_statements(table, changes));
 }
 
 }  // namespace
@@ -54,15 +58,14 @@ void create_private_table(Connection& sql, const std::string& table, std::string
       kind == PrivateKind::kShared
           ? fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} {}", table, definition)
           : fmt::format("CREATE {}TABLE {} {}", kind == PrivateKind::kUnlogged ? "UNLOGGED " : "", table, definition);
-  const bool begins = PQtransactionStatus(sql.get()) == PQTRANS_IDLE;
+  const bool begins = !sql.in_transaction();
   try {
-    sql.query(begins ? "BEGIN; " + statement : statement);
-    make_private(sql, table);
+    const Rows changes = sql.query(fmt::format("{}{}; {}", begins ? "BEGIN; " : "", statement, privilege_query(kRevokeAllGrants, table)));
+    sql.query(marking_statements(table, changes) + (begins ? "COMMIT" : ""));
   } catch (const SqlError&) {
     if (begins && PQtransactionStatus(sql.get()) == PQTRANS_INERROR) sql.query("ROLLBACK");
     throw;
   }
-  if (begins) sql.query("COMMIT");
 }
 
 void make_private(Connection& sql, const std::string& table) {
@@ -74,7 +77,7 @@ void revoke_default_privileges(Connection& sql, const std::string& table) {
 }
 
 void grant_default_privileges(Connection& sql, const std::string& table) {
-  if (const Rows changes = privilege_changes(sql, kGrantDefaults, table); !changes.empty()) sql.query(changes.text(0, 0));
+  if (const Rows changes = sql.query(privilege_query(kGrantDefaults, table)); !changes.empty()) sql.query(changes.text(0, 0));
 }
 
 }  // namespace sluice::postgres

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/load_target.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
@@ -36,14 +38,15 @@ void drop_empty_bookkeeping(const LoadTarget& target) {
   }
 }
 
-std::string problems_response(const LoadTarget::Step& step) {
+std::string problems_response(const LoadTarget& target, const LoadTarget::Step& step) {
   std::string problems;
   for (const auto& [text, hint] : step ? step() : std::vector<LoadTarget::Problem>()) {
     append_json_string(text, problems += problems.empty() ? R"({"text":)" : R"(,{"text":)");
     append_json_string(hint, problems += R"(,"hint":)");
     problems += '}';
   }
-  return fmt::format(R"({{"problems":[{}]}})", problems);
+  const bool has_work = step && target.exists(quote(kSuspendedTable, target.name_quote));
+  return fmt::format(R"({{"problems":[{}]{}}})", problems, has_work ? "" : R"(,"validates":false)");
 }
 
 void truncate_existing(const LoadTarget& target, const std::vector<LoadTarget::Name>& names) {
@@ -69,7 +72,22 @@ std::string stored_offset_sum(const LoadTarget& target) {
       fmt::format("SELECT coalesce(sum(next_offset), 0) FROM {} WHERE connector = {}", table, target.literal(target.connector)));
 }
 
+std::vector<std::string> count_rows(const LoadTarget& target, const std::vector<LoadTarget::Name>& names, std::string_view limit) {
+  std::vector<std::string> tables(names.size());
+  std::ranges::transform(names, tables.begin(), &LoadTarget::Name::sql);
+  if (target.count_all) return target.count_all(tables, limit);
+  std::vector<std::string> counts(tables.size());
+  std::ranges::transform(tables, counts.begin(), [&](const std::string& table) {
+    return target.exists(table) ? target.query(count_statement(target.own_rows(table), limit)) : "null";
+  });
+  return counts;
+}
+
 }  // namespace
+
+std::string count_statement(std::string_view own_rows, std::string_view limit) {
+  return fmt::format("SELECT count(*) FROM (SELECT 1 AS one FROM {}{}) t", own_rows, limit);
+}
 
 std::string act_on_load_target(const LoadTarget& target, std::string_view arguments) {
   JsonDocument document;
@@ -85,7 +103,7 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
     if (request["drop"].as_bool().value_or(false)) drop_empty_bookkeeping(target);
     return "{}";
   }
-  if (step == "restore" || step == "validate") return problems_response(step == "restore" ? target.restore : target.validate);
+  if (step == "restore" || step == "validate") return problems_response(target, step == "restore" ? target.restore : target.validate);
   if (step == "offset") return fmt::format(R"({{"offset":{}}})", stored_offset_sum(target));
   if (step == "supersede") {
     supersede_other_copies(target, std::string(request["prefix"].text()));
@@ -98,16 +116,11 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
     names.push_back(target.target_of(std::string(table["schema"].text()), compare::text_argument(table["name"], "name")));
   if (step == "truncate") truncate_existing(target, names);
   std::string tables;
-  for (const LoadTarget::Name& name : names) {
-    std::string rows = "null";
-    if (target.exists(name.sql)) {
-      const std::string count =
-          fmt::format("SELECT count(*) FROM (SELECT 1 AS one FROM {}{}) t", target.own_rows(name.sql), step == "count" ? "" : " LIMIT 1");
-      rows = target.read ? target.read(name.sql, count) : target.query(count);
-    }
+  const std::vector<std::string> counts = count_rows(target, names, step == "count" ? "" : " LIMIT 1");
+  for (std::size_t i = 0; i < names.size(); ++i) {
     tables += tables.empty() ? R"({"name":)" : R"(,{"name":)";
-    append_json_string(name.shown, tables);
-    tables += fmt::format(R"(,"rows":{}}})", rows);
+    append_json_string(names[i].shown, tables);
+    tables += fmt::format(R"(,"rows":{}}})", counts.at(i));
   }
   return fmt::format(R"({{"tables":[{}]}})", tables);
 }

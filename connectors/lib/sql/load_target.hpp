@@ -43,13 +43,15 @@ struct LoadTarget {
   // The remaining operations are optional.
   // Empties existing tables, which may refer to each other.
   std::function<void(const std::vector<std::string>& tables)> truncate = {};
-  // Like `query`, for a statement that must see all rows of the table.
-  std::function<std::string(const std::string& table, const std::string& statement)> read = {};
+  // The number of rows in each table, or "null" for a missing one. `limit` is for count_statement.
+  std::function<std::vector<std::string>(const std::vector<std::string>& tables, std::string_view limit)> count_all = {};
   // The steps of these names.
   Step restore = {};
   Step validate = {};
 };
 
+// `limit` is empty, or a LIMIT clause after a space.
+[[nodiscard]] std::string count_statement(std::string_view own_rows, std::string_view limit);
 // Throws RecordError for invalid arguments.
 [[nodiscard]] std::string act_on_load_target(const LoadTarget& target, std::string_view arguments);
 

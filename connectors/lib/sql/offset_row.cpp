@@ -77,7 +77,14 @@ bool OffsetRow::was_cut_over(Session& sql) const {
 
 Progress OffsetRow::lock(Session& sql) {
   if (dialect_ == nullptr) return {.next_offset = committed_};
-  const auto rows = sql.query(fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_));
+  return read_locked(sql, sql.query(lock_statement()));
+}
+
+std::string OffsetRow::lock_statement() const {
+  return fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_);
+}
+
+Progress OffsetRow::read_locked(Session& sql, const Session::Rows& rows) {
   if (rows.empty() && was_cut_over(sql)) {
     throw FatalError(std::string(dialect_->offset_error), "the target was cut over, so the sink no longer writes to it",
                      {.hint = fmt::format("Remove the connector. To mirror again, which can overwrite the application's writes, run "
@@ -98,8 +105,8 @@ Progress OffsetRow::lock(Session& sql) {
 void OffsetRow::commit(Session& sql, const Progress& progress, bool keeps_note) {
   if (dialect_ != nullptr) {
     const std::string applied = keeps_note ? "" : fmt::format(" applied = {},", sql.literal(progress.applied.to_json()));
-    sql.query(fmt::format("UPDATE {} SET next_offset = {},{} updated_at = {} WHERE {}", table_, progress.next_offset, applied,
-                          dialect_->now, where_));
+    sql.execute(fmt::format("UPDATE {} SET next_offset = {},{} updated_at = {} WHERE {}", table_, progress.next_offset, applied,
+                            dialect_->now, where_));
   }
   sql.query("COMMIT");
   committed_ = progress.next_offset;

@@ -40,6 +40,9 @@ class OffsetRow {
   // Locks the row until the transaction ends. That serializes this instance with a deposed one, and with a commit still in flight.
   // Throws FatalError if the database has lost a commit.
   [[nodiscard]] Progress lock(Session& sql);
+  // The two halves of lock, for a stored row.
+  [[nodiscard]] std::string lock_statement() const;
+  [[nodiscard]] Progress read_locked(Session& sql, const Session::Rows& rows);
   // Stores the progress and commits the transaction. `keeps_note` leaves the column `applied` to OffsetNotes.
   void commit(Session& sql, const Progress& progress, bool keeps_note = false);
   [[nodiscard]] bool is_stored() const { return dialect_ != nullptr; }

@@ -28,7 +28,12 @@ std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
     const bool reused = session != nullptr;
     if (!reused) session = connect_();
     try {
-      if (!statement.empty()) session->query(std::string(statement));
+      // Only a response shows that the connection is still open.
+      if (statement == "BEGIN" && dialect_.ping.empty()) {
+        session->begin();
+      } else if (!statement.empty()) {
+        session->query(std::string(statement));
+      }
       return session;
     } catch (const ConnectorError&) {
       if (!reused || dialect_.ping.empty()) throw;
@@ -134,9 +139,9 @@ std::string SqlSink::forget_offsets(const ActionRequest& request) {
   return "{}";
 }
 
-void SqlSink::close() {
+std::unique_ptr<Session> SqlSink::stop() {
   retrier_ = {};
-  session_.reset();
+  return std::move(session_);
 }
 
 // It precedes every write, because a cause that is still stored would hide its own recurrence.

@@ -30,7 +30,7 @@ class SqlSink : public Sink, private TransactionLoop {
   void write(const Batch& batch, WriteResult& result) override;
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
-  void close() override;
+  void close() override { stop(); }
   // The action `load_commit`.
   [[nodiscard]] std::string act(const ActionRequest& request);
 
@@ -49,6 +49,8 @@ class SqlSink : public Sink, private TransactionLoop {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};
   }
 
+  // Ends the background work. Returns the session, or null if it has failed.
+  std::unique_ptr<Session> stop();
   // The action kForgetOffsets, on an instance that is not open. If the table is unreadable, returns a value for `offsets_valid_from`.
   [[nodiscard]] std::string forget_offsets(const ActionRequest& request);
   // For takes_blocks, in a sink whose session can write them.

@@ -7,6 +7,7 @@
 
 #include <sluice/blocks/batch.hpp>
 
+#include "connectors/lib/sql/mirror/batch_tables.hpp"
 #include "connectors/lib/sql/mirror/moved_tables.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
 
@@ -182,7 +183,10 @@ bool Mirror::accepts(const Batch& batch, std::uint32_t begin, std::uint32_t end)
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   order_notes_.forget(ordered_partition(batch.abi()));
-  auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, open_queues_.at(partition_name(batch)));
+  const std::string& queue = open_queues_.at(partition_name(batch));
+  store.expect(queue,
+               [&] { return BatchTables(batch, begin, end).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
+  auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, queue);
   tracking_.marks.raise();
   share_publications(store);
   return fault;
@@ -192,6 +196,7 @@ std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const Block
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   order_notes_.forget(ordered_partition(batch.first_records().abi()));
   const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
+  store.expect(queue, [&] { return BatchTables(batch).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
   const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
   tracking_.marks.raise();
   share_publications(store);

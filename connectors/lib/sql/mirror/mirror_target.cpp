@@ -7,6 +7,14 @@
 
 namespace sluice::sql {
 
+std::vector<Session::Rows> MirrorTarget::read_ahead(const std::vector<std::string>& statements,
+                                                    const std::vector<UpcomingTable>& /*tables*/) {
+  std::vector<Session::Rows> results;
+  results.reserve(statements.size());
+  for (const std::string& statement : statements) results.push_back(session_.query(statement));
+  return results;
+}
+
 // Only the name of the database is known for the tables that arrive in Debezium's envelope.
 std::string MirrorTarget::untracked_owner(const TargetName& target, const cdc::TableInfo& info, std::optional<std::string_view> database,
                                           bool is_new) {

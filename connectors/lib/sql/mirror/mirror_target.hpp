@@ -19,6 +19,15 @@ inline constexpr std::string_view kTablesTable = "sluice_tables";
 inline constexpr std::string_view kHeldTable = "sluice_held";
 inline constexpr std::string_view kSuspendedTable = "sluice_suspended";  // only in PostgreSQL
 
+// A table that the transaction will probably write. A transform can send its events elsewhere.
+struct UpcomingTable {
+  TargetName target;
+  std::string key;  // in kTablesTable
+  std::string id;   // at the source
+  bool has_marker = false;
+  bool begins = false;  // a snapshot
+};
+
 // The engine's Target for a SQL database. Every function runs in the session's transaction, after the buffered rows have been written.
 class MirrorTarget : public mirror::Target {
  public:
@@ -38,6 +47,10 @@ class MirrorTarget : public mirror::Target {
   // The schema of all target tables. Empty if the events choose it.
   [[nodiscard]] virtual std::string_view configured_schema() const { return {}; }
 
+  // Returns the results of the statements, which lock the mirror's state. After them, the same round trip may read the tables' definitions.
+  // Runs first in a transaction. After a table's fault, the transaction is repeated without it.
+  [[nodiscard]] virtual std::vector<Session::Rows> read_ahead(const std::vector<std::string>& statements,
+                                                              const std::vector<UpcomingTable>& tables);
   // Runs last in a transaction of the engine.
   virtual void before_commit() {}
 

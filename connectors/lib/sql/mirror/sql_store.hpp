@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include <sluice/mirror/store.hpp>
 
@@ -22,11 +26,20 @@ class SqlStore final : public mirror::Store {
         connector_(sql_.literal(tracking.context.connector_key())),
         has_begun_(has_begun),
         offsets_(offsets) {}
+  SqlStore(const SqlStore&) = delete;
+  SqlStore& operator=(const SqlStore&) = delete;
+  ~SqlStore() override { forget_results(); }
+
+  // Makes the next lock_progress also lock these tables and look at the queue, in the same round trip.
+  void expect(std::string queue, std::function<std::vector<UpcomingTable>()> find_tables) {
+    open_queue_ = std::move(queue);
+    find_tables_ = std::move(find_tables);
+  }
 
   void begin() override;
   void commit(const std::optional<Progress>& progress) override;
-  void rollback() override { sql_.rollback(/*first_attempt=*/true); }
-  [[nodiscard]] Progress lock_progress(const Batch& /*batch*/) override { return offsets_->lock(sql_); }
+  void rollback() override;
+  [[nodiscard]] Progress lock_progress(const Batch& batch) override;
 
   [[nodiscard]] std::string lock_table(const std::string& key) override;
   void save_table(const std::string& key, const std::optional<std::string>& state) override;
@@ -45,7 +58,12 @@ class SqlStore final : public mirror::Store {
 
  private:
   // The target, state and connector of the rows that may name this target.
-  [[nodiscard]] Session::Rows writer_rows(const std::string& label);
+  [[nodiscard]] std::string writers_statement(const std::string& label) const;
+  [[nodiscard]] std::string tables_statement(const std::string& id) const;
+  [[nodiscard]] std::set<std::string> list_statements(const std::vector<UpcomingTable>& tables) const;
+  // Runs the statement unless `lists_` has its result.
+  [[nodiscard]] const Session::Rows& list(const std::string& statement);
+  void forget_results();
   [[nodiscard]] std::string where(std::string_view column, const std::string& name) const;
 
   Tracking& tracking_;
@@ -54,6 +72,11 @@ class SqlStore final : public mirror::Store {
   bool has_begun_;
   OffsetRow* offsets_;
   std::map<std::string, std::string> locked_;  // the states that lock_table has returned
+  std::string open_queue_;
+  std::function<std::vector<UpcomingTable>()> find_tables_;
+  std::map<std::string, std::string> locked_ahead_;  // the states that lock_table has not returned yet
+  std::map<std::string, Session::Rows> lists_;       // of kTablesTable, by statement; valid until the next lock or write
+  bool is_open_queue_empty_ = false;
 };
 
 }  // namespace sluice::sql

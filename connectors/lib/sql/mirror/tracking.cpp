@@ -31,8 +31,14 @@ std::optional<std::string> SqlNotes::get(const std::string& key) const {
 }
 
 SqlNotes::Entries SqlNotes::list(const std::string& key_prefix) const {
+  if (tracking_->sql != nullptr && !keeps_entries_) return read(key_prefix);
+  if (tracking_->sql != nullptr && !kept_) kept_ = read("");
+  const Entries& all = kept_ ? *kept_ : unstored_;
+  return {all.lower_bound(key_prefix), all.lower_bound(key_prefix + '\xff')};
+}
+
+SqlNotes::Entries SqlNotes::read(const std::string& key_prefix) const {
   Session* const sql = tracking_->sql;
-  if (sql == nullptr) return {unstored_.lower_bound(key_prefix), unstored_.lower_bound(key_prefix + '\xff')};
   Entries entries;
   for (const auto& row : sql->query(fmt::format("SELECT target, state FROM {} WHERE connector = {} AND POSITION({} IN target) = 1",
                                                 kTablesTable, connector(), sql->literal(key_prefix)))) {
@@ -41,15 +47,24 @@ SqlNotes::Entries SqlNotes::list(const std::string& key_prefix) const {
   return entries;
 }
 
+std::string SqlNotes::insert_statement(const std::string& key, const std::string& initial) const {
+  return fmt::format("INSERT INTO {} (connector, target, state) VALUES ({}, {}, {}) {}", kTablesTable, connector(),
+                     tracking_->sql->literal(key), tracking_->sql->literal(initial), tracking_->dialect.keep_existing);
+}
+
+std::string SqlNotes::lock_statement(const std::string& key) const {
+  return fmt::format("SELECT state FROM {} {} FOR UPDATE", kTablesTable, where(key));
+}
+
 std::string SqlNotes::lock(const std::string& key, const std::string& initial) {
   Session* const sql = tracking_->sql;
   if (sql == nullptr) return unstored_.try_emplace(key, initial).first->second;
-  const std::string select = fmt::format("SELECT state FROM {} {} FOR UPDATE", kTablesTable, where(key));
+  const std::string select = lock_statement(key);
+  kept_.reset();
   auto rows = sql->query(select);
   if (rows.empty()) {
     // The new row serializes two workers that find the same key.
-    sql->query(fmt::format("INSERT INTO {} (connector, target, state) VALUES ({}, {}, {}) {}", kTablesTable, connector(), sql->literal(key),
-                           sql->literal(initial), tracking_->dialect.keep_existing));
+    sql->execute(insert_statement(key, initial));
     rows = sql->query(select);
   }
   if (rows.empty()) throw ConnectorError("mirror.state", fmt::format("the row for {} in {} was deleted during a write", key, kTablesTable));
@@ -58,7 +73,8 @@ std::string SqlNotes::lock(const std::string& key, const std::string& initial) {
 
 void SqlNotes::update(const std::string& key, const std::string& value) {
   if (Session* const sql = tracking_->sql) {
-    sql->query(fmt::format("UPDATE {} SET state = {} {}", kTablesTable, sql->literal(value), where(key)));
+    kept_.reset();
+    sql->execute(fmt::format("UPDATE {} SET state = {} {}", kTablesTable, sql->literal(value), where(key)));
   } else if (unstored_.contains(key)) {
     unstored_[key] = value;
   }
@@ -68,7 +84,8 @@ void SqlNotes::set(const std::string& key, std::optional<std::string> value) {
   if (value) {
     if (lock(key, *value) != *value) update(key, *value);
   } else if (tracking_->sql != nullptr) {
-    tracking_->sql->query(fmt::format("DELETE FROM {} {}", kTablesTable, where(key)));
+    kept_.reset();
+    tracking_->sql->execute(fmt::format("DELETE FROM {} {}", kTablesTable, where(key)));
   } else {
     unstored_.erase(key);
   }

@@ -28,13 +28,25 @@ class SqlNotes final : public mirror::Notes {
   void update(const std::string& key, const std::string& value);
   void set(const std::string& key, std::optional<std::string> value) override;
 
+  // The statements of lock.
+  [[nodiscard]] std::string insert_statement(const std::string& key, const std::string& initial) const;
+  [[nodiscard]] std::string lock_statement(const std::string& key) const;
+  // While this is on, list reads all entries once, and again only after a write.
+  void keep_entries(bool keeps) {
+    keeps_entries_ = keeps;
+    if (!keeps) kept_.reset();
+  }
+
  private:
+  [[nodiscard]] Entries read(const std::string& key_prefix) const;
   [[nodiscard]] std::string connector() const;
   [[nodiscard]] std::string where(const std::string& key) const;
 
   const Tracking* tracking_;
   std::string scope_;
   Entries unstored_;
+  bool keeps_entries_ = false;
+  mutable std::optional<Entries> kept_;
 };
 
 // What a mirror keeps in kTablesTable. One thread at a time.

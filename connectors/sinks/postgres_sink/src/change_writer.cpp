@@ -29,7 +29,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     }
   }
   if (change.operation == ChangeOperation::kTruncate) {
-    finish();
+    pause();
     sets_.clear();
     if (options.staging.empty()) return table(change.schema, change.table).truncate(change, options.source_slot, options.atomic);
     sql_.query("TRUNCATE " + table("", options.staging).sql_name());
@@ -65,6 +65,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   current_ = cached;
   // Only the errors of COPY name the column.
   if (options.in_block || (config_.load.is_set && !options.optimistic)) writer_.expect_run(chosen);
+  if (runs_ahead_ && change.is_snapshot_row) writer_.doubt_run(chosen);
   writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
 }
 
@@ -104,15 +105,23 @@ void ChangeWriter::finish() {
   writer_.finish();
 }
 
-Rows ChangeWriter::query_prepared(const char* constant_sql, const std::string& parameter) {
+void ChangeWriter::pause() {
   sets_.send();
-  return writer_.query_prepared(constant_sql, parameter);
+  if (runs_ahead_) return writer_.end_copy();
+  writer_.finish();
+}
+
+void ChangeWriter::discard() {
+  sets_.clear();
+  runs_ahead_ = false;
+  parallel_.forbid();
+  if (parallel_.is_spread()) parallel_.close();
 }
 
 TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name) {
   const std::pair<std::string, std::string> key(schema, name);
   if (const auto found = tables_.find(key); found != tables_.end()) return found->second;
-  finish();
+  pause();
   return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
 }
 
@@ -128,7 +137,7 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
   if (const auto found = statements_.find(shape_); found != statements_.end()) return found->second;
   check_fields(change.values);
   check_fields(change.match);
-  finish();
+  pause();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
   target->adapt(change, options.source.value_or(sql::RowSource()));
@@ -142,7 +151,7 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
 }
 
 void ChangeWriter::forget() {
-  finish();
+  pause();
   sets_.clear();
   writer_.forget_statements();
   statements_.clear();

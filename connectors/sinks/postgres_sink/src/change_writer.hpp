@@ -35,18 +35,26 @@ class ChangeWriter {
         config_(config),
         base64_(context, "postgres.base64"),
         fitter_(config, context, sql::ValueSyntax::kPostgres),
+        parallel_(sql, config, context),
         locators_(sql, writer_, context) {}
 
   // Errors surface in a later write or in finish.
   void write(RowChange& change, const Options& options);
   void finish();
-  // See RowWriter.
-  [[nodiscard]] Rows query_prepared(const char* constant_sql, const std::string& parameter);
+  // Sends the changes, so that other statements can follow. It also waits for their results, unless the writer runs ahead.
+  void pause();
+  void send_sets() { sets_.send(); }
+  // Lasts until discard. The caller repeats a failed transaction without it, to learn which change has failed.
+  void run_ahead() { runs_ahead_ = true; }
+  [[nodiscard]] ParallelCopy& parallel() { return parallel_; }
+  [[nodiscard]] bool knows(std::string_view schema, std::string_view name) const {
+    return tables_.contains({std::string(schema), std::string(name)});
+  }
   // Drops the changes that have not been sent. Call when a transaction begins, and before a rollback.
-  void discard() { sets_.clear(); }
+  void discard();
   // Valid until the next write or forget.
   [[nodiscard]] TargetTable& table(std::string_view schema, std::string_view name);
-  // Call after finish, when a table's definition may have changed.
+  // Call when a table's definition may have changed.
   void forget();
   // Call outside a transaction.
   void drop_unused_locators();
@@ -73,8 +81,10 @@ class ChangeWriter {
   sql::Base64Warning base64_;
   sql::BytesAsText bytes_{"postgres.record", config_.native_types};
   sql::RowFitter fitter_;
-  RowWriter writer_{sql_};
-  SetWriter sets_{writer_};
+  ParallelCopy parallel_;
+  RowWriter writer_{sql_, parallel_};
+  SetWriter sets_{sql_, writer_};
+  bool runs_ahead_ = false;
   RowLocators locators_;
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
   std::unordered_map<std::string, Cached> statements_;

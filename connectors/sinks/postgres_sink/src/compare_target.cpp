@@ -2,6 +2,7 @@
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/compared_table.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 #include "connectors/lib/postgres/table_case.hpp"
 #include "postgres_sink.hpp"
 #include "suspended_objects.hpp"
@@ -19,6 +20,33 @@ cutover::TableName find_target(Connection& sql, const SinkConfig& config, const 
   return target;
 }
 
+std::vector<std::string> count_tables(Connection& connection, const std::vector<std::string>& tables, std::string_view limit) {
+  Pipeline pipeline(connection);
+  for (const std::string& table : tables) {
+    pipeline.add(
+        "SELECT relkind = 'r', row_security_active(oid) AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = to_regclass($1)",
+        {table});
+  }
+  const std::vector<Rows> facts = pipeline.run();
+  std::vector<std::size_t> places(tables.size());
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    if (facts[i].empty()) continue;
+    // An owner can lift forced row security for one transaction.
+    const bool is_forced = facts[i].flag(0, 1);
+    if (is_forced) pipeline.add("BEGIN");
+    if (is_forced) pipeline.add(fmt::format("ALTER TABLE {} NO FORCE ROW LEVEL SECURITY", tables[i]));
+    places[i] = pipeline.add(sql::count_statement((facts[i].flag(0, 0) ? "ONLY " : "") + tables[i], limit));
+    if (is_forced) pipeline.add("ROLLBACK");
+  }
+  const std::vector<Rows> results = pipeline.run_each();
+  for (const Rows& result : results) result.check();
+  std::vector<std::string> counts(tables.size(), "null");
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    if (!facts[i].empty()) counts[i] = results[places[i]].text(0, 0);
+  }
+  return counts;
+}
+
 std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
   // `sluice copy` also identifies its source with this action.
   ConnectionConfig server = config;
@@ -29,13 +57,23 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     TableLoad load(connection, config, context.connector_key());
     if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
   }
-  connection.set_up(Workload::kAction);
-  if (config.mode == Mode::kCdc) pg_dump::silence_event_triggers(connection);
+  const Rows facts = connection.query(
+      fmt::format("{}SELECT current_schema(), EXISTS (SELECT FROM pg_event_trigger), name, to_regclass(name) "
+                  "FROM unnest(ARRAY[{}, '{}', '{}', '{}']) name",
+                  session_setup(Workload::kAction, PQserverVersion(connection.get())), string_literal(quote(config.offsets_table)),
+                  quote(sql::kTablesTable), quote(sql::kHeldTable), quote(sql::kSuspendedTable)));
+  const auto exists = [&](const std::string& table) {
+    for (int i = 0; i < facts.size(); ++i) {
+      if (facts.view(i, 2) == table && !facts.is_null(i, 3)) return true;
+    }
+    return !connection.query("SELECT to_regclass($1)", {table}).is_null(0, 0);
+  };
+  if (config.mode == Mode::kCdc && facts.flag(0, 1)) pg_dump::silence_event_triggers(connection);
   const auto query = [&](const std::string& statement) {
     const Rows rows = connection.query(statement);
     return rows.empty() ? std::string() : rows.text(0, 0);
   };
-  const std::string current_schema = query("SELECT current_schema()");
+  const std::string current_schema = facts.text(0, 0);
   const auto target_of = [&](const std::string& schema, const std::string& table) {
     const cutover::TableName found = find_target(connection, config, schema, table);
     const std::string& chosen = found.schema.empty() ? current_schema : found.schema;
@@ -50,26 +88,17 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     for (const std::string& table : tables) append_item(list, own_rows(table));
     connection.query("TRUNCATE TABLE " + list);
   };
-  // An owner can lift forced row security for one transaction.
-  const auto read = [&](const std::string& table, const std::string& statement) {
-    const char* const kIsForced =
-        "SELECT row_security_active(oid) AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = $1::regclass";
-    if (!connection.query(kIsForced, {table}).flag(0, 0)) return query(statement);
-    std::string value = query(fmt::format("BEGIN; ALTER TABLE {} NO FORCE ROW LEVEL SECURITY; {}", table, statement));
-    connection.query("ROLLBACK");
-    return value;
-  };
   return sql::act_on_load_target(
       {.query = query,
        .target_of = target_of,
-       .exists = [&](const std::string& table) { return !connection.query("SELECT to_regclass($1)", {table}).is_null(0, 0); },
+       .exists = exists,
        .own_rows = own_rows,
        .identity = [&] { return query("SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()"); },
        .literal = string_literal,
        .offsets_table = config.offsets_table,
        .connector = std::string(context.connector_key()),
        .truncate = truncate,
-       .read = read,
+       .count_all = [&](const std::vector<std::string>& tables, std::string_view limit) { return count_tables(connection, tables, limit); },
        .restore = [&] { return SuspendedObjects(connection, context).restore(); },
        .validate = [&] { return SuspendedObjects(connection, context).validate(); }},
       arguments);

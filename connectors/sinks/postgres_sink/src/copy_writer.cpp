@@ -2,6 +2,7 @@
 #include "copy_writer.hpp"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include <sluice/blocks/typed.hpp>
@@ -12,6 +13,8 @@ namespace {
 
 // The signature, the flags and the size of an extension.
 constexpr std::string_view kBinaryCopyHeader("PGCOPY\n\377\r\n\0\0\0\0\0\0\0\0\0", 19);
+constexpr std::string_view kBinaryCopyTrailer = "\377\377";
+constexpr const char* kBinaryTypeFacts = "SELECT typtype, typbasetype, typoutput::text = 'array_out', typelem FROM pg_type WHERE oid = $1";
 constexpr std::size_t kCopyChunkBytes = 65'536;
 
 // The loop has no branch, so that the compiler can vectorize it.
@@ -54,7 +57,7 @@ std::optional<std::string_view> sent_text(const Cell& cell, std::string& buffer)
 
 void CopyWriter::write(const Statement& statement, const Tuple& row) {
   if (format_ == Format::kNone) {
-    data_ = kBinaryCopyHeader;
+    data_.clear();
     begin(statement, load_types(statement) && append_binary_row(row) ? Format::kBinary : Format::kText);
   } else if (format_ == Format::kBinary && !append_binary_row(row)) {
     finish();
@@ -65,30 +68,34 @@ void CopyWriter::write(const Statement& statement, const Tuple& row) {
 }
 
 void CopyWriter::begin(const Statement& statement, Format format) {
-  if (format == Format::kText) data_.clear();
-  sql_.query(statement.copy_sql() + (format == Format::kBinary ? " (FORMAT binary)" : ""));
+  const bool is_binary = format == Format::kBinary;
+  connections_.begin(statement.copy_sql() + (is_binary ? " (FORMAT binary)" : ""), is_binary ? kBinaryCopyHeader : "");
   format_ = format;
 }
 
 void CopyWriter::finish() {
   const Format format = std::exchange(format_, Format::kNone);
   if (format == Format::kNone) return;
-  if (format == Format::kBinary) append_big_endian(-1, 2, data_);
   send();
-  sql_.require(PQputCopyEnd(sql_.get(), nullptr) == 1);
-  sql_.finish();
+  connections_.finish(format == Format::kBinary ? kBinaryCopyTrailer : "");
 }
 
 // Binary data names no types, so a cached definition would store wrong values after an ALTER TABLE. Parsing the INSERT gives the current
 // types, and locks the table until the transaction ends.
 bool CopyWriter::load_types(const Statement& statement) {
-  if (PQtransactionStatus(sql_.get()) != PQTRANS_INTRANS) return false;
-  sql_.require(PQsendPrepare(sql_.get(), "", statement.sql().c_str(), 0, nullptr) == 1);
-  sql_.finish();
-  sql_.require(PQsendDescribePrepared(sql_.get(), "") == 1);
-  const Rows description = sql_.finish();
+  if (!sql_.in_transaction()) return false;
+  const auto description = std::make_shared<Rows>();
+  sql_.enqueue_call([&](PGconn* raw) { return PQsendPrepare(raw, "", statement.sql().c_str(), 0, nullptr); });
+  sql_.enqueue_call([](PGconn* raw) { return PQsendDescribePrepared(raw, ""); }, [description](const Rows& rows) { *description = rows; });
+  connections_.expect(statement.parameters().size());
+  sql_.settle();
+  const int count = PQnparams(description->get());
+  for (int i = 0; i < count; ++i) {
+    if (const Oid type = PQparamtype(description->get(), i); !known_types_.contains(type))
+      sql_.expect(kBinaryTypeFacts, {std::to_string(type)});
+  }
   types_.clear();
-  for (int i = 0; i < PQnparams(description.get()); ++i) types_.push_back(binary_type(PQparamtype(description.get(), i)));
+  for (int i = 0; i < count; ++i) types_.push_back(binary_type(PQparamtype(description->get(), i)));
   verbatim_.resize(types_.size());
   std::ranges::transform(types_, verbatim_.begin(), verbatim_encoding);
   return std::ranges::count(types_, 0U, &BinaryType::base) == 0;
@@ -96,8 +103,7 @@ bool CopyWriter::load_types(const Statement& statement) {
 
 BinaryType CopyWriter::binary_type(Oid type) {
   if (const auto known = known_types_.find(type); known != known_types_.end()) return known->second;
-  const Rows facts =
-      sql_.query("SELECT typtype, typbasetype, typoutput::text = 'array_out', typelem FROM pg_type WHERE oid = $1", {std::to_string(type)});
+  const Rows facts = sql_.read(kBinaryTypeFacts, {std::to_string(type)});
   if (facts.empty()) return {};
   BinaryType found;
   if (facts.view(0, 0) == "d") {
@@ -164,9 +170,8 @@ void CopyWriter::append_text_row(const Tuple& row) {
 }
 
 void CopyWriter::send() {
-  sql_.require(PQputCopyData(sql_.get(), data_.data(), static_cast<int>(data_.size())) == 1);
+  connections_.send(data_);
   data_.clear();
-  sql_.flush();
 }
 
 }  // namespace sluice::postgres

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "binary_format.hpp"
+#include "parallel_copy.hpp"
 #include "statement.hpp"
 
 namespace sluice::postgres {
@@ -18,9 +19,9 @@ namespace sluice::postgres {
 // the run is sent as text. Errors surface in a later write or in finish.
 class CopyWriter {
  public:
-  explicit CopyWriter(Connection& sql) : sql_(sql) {}
+  CopyWriter(Connection& sql, ParallelCopy& connections) : sql_(sql), connections_(connections) {}
 
-  // All rows until finish must have the same statement. The connection must be idle before the first.
+  // All rows until finish must have the same statement.
   void write(const Statement& statement, const Tuple& row);
   // The connection then takes ordinary queries again, even if a row failed.
   void finish();
@@ -40,6 +41,7 @@ class CopyWriter {
   void send();
 
   Connection& sql_;
+  ParallelCopy& connections_;
   Format format_ = Format::kNone;
   std::vector<BinaryType> types_;
   std::vector<std::optional<blocks::Encoding>> verbatim_;  // for each type, the cells that already have its binary format

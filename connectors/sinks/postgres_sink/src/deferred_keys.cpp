@@ -63,14 +63,12 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
     throw ConnectorError("postgres.setup", last->second.text, {.hint = last->second.hint});
   failures_.erase(table);
   context_.log(LogLevel::kInfo, "building the primary key of table " + table);
-  sql_.query(kKeyBuildSettings);
-  if (context_.is_one_off()) sql_.query(pg_dump::kRaiseIndexMemory);
   // A mirror holds a locked table and retries. A one-off job would fail instead.
   if (context_.is_one_off()) {
-    sql_.query_without_timeout(
-        fmt::format("SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'", own_rows, kMirrorLockTimeout));
+    sql_.query_without_timeout(fmt::format("{}; {}; SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'",
+                                           kKeyBuildSettings, pg_dump::kRaiseIndexMemory, own_rows, kMirrorLockTimeout));
   } else {
-    run_ddl(sql_, "LOCK TABLE " + own_rows);
+    run_ddl(sql_, fmt::format("{}; LOCK TABLE {}", kKeyBuildSettings, own_rows));
   }
   if (discards_rows && lacking.view(0, 0) == tracked.identity) sql_.query("TRUNCATE " + own_rows);
   const std::string key = key_list(table, tracked);

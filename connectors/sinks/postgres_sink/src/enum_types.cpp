@@ -20,12 +20,12 @@ std::string enum_name(const cdc::TypeDetails& type) {
 
 // Has no row if the name is free. A usable enum has its name, its comment and a label in each row.
 Rows read_type(Connection& sql, const cdc::TypeDetails& type) {
-  return sql.query(R"(
+  return sql.read(R"(
       SELECT CASE WHEN typtype = 'e' AND has_schema_privilege(n.oid, 'USAGE') THEN format_type(t.oid, -1) END,
         obj_description(t.oid, 'pg_type'), enumlabel
       FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace LEFT JOIN pg_enum ON enumtypid = t.oid
       WHERE nspname = $1 AND typname = $2)",
-                   {type.schema, type.name});
+                  {type.schema, type.name});
 }
 
 }  // namespace
@@ -46,6 +46,7 @@ void EnumTypes::refresh_catalog() {
 }
 
 Connection& EnumTypes::second() {
+  sql_.forget_reads();
   if (second_) return *second_;
   Connection& opened = second_.emplace(config_, context_, Connection::Kind::kSql, sql_.same_server());
   opened.set_up(Workload::kEnumTypes);
@@ -54,7 +55,7 @@ Connection& EnumTypes::second() {
 }
 
 void EnumTypes::create_schema(const std::string& name) {
-  const Rows possible = sql_.query(
+  const Rows possible = sql_.read(
       "SELECT has_database_privilege(current_database(), 'CREATE') AND NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1)", {name});
   if (!possible.flag(0, 0)) return;
   second().query("CREATE SCHEMA IF NOT EXISTS " + checked_name(name));

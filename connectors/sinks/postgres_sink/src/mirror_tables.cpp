@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 
 #include <fmt/format.h>
 
@@ -29,6 +30,22 @@ std::string qualified(const TargetName& name) {
   return checked_name(stored_name(name.schema)) + '.' + checked_name(stored_name(name.table));
 }
 
+const std::string& table_state_query() {
+  static const std::string kState = R"(
+      SELECT c.oid,
+        hashtextextended(concat(
+          (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
+           FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
+          (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
+      )" + Suspender::fingerprint_sql() +
+                                    " FROM pg_class c WHERE oid = to_regclass($1)";
+  return kState;
+}
+
+std::string any_row_query(const std::string& own_rows) {
+  return fmt::format("SELECT FROM {} LIMIT 1", own_rows);
+}
+
 void use_stored_names(RowChange& change) {
   change.schema = stored_name(change.schema);
   change.table = stored_name(change.table);
@@ -50,30 +67,66 @@ void secure_earlier_tables(Connection& sql) {
 }  // namespace
 
 MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
-    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer) {
-  if (config.mode != Mode::kCdc) return;
-  sql_.set_up(Workload::kMirror);
-  const Rows facts =
-      query("SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()");
+    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer) {}
+
+void MirrorTables::set_up(const std::string& settings) {
+  const Rows facts = query(settings + session_setup(Workload::kMirror, PQserverVersion(sql_.get())) +
+                           "SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database(), "
+                           "current_setting('session_replication_role') = 'replica' FROM pg_control_system()");
   current_schema_ = facts.text(0, 0);
   origin_ = facts.text(0, 1);
+  is_replica_ = facts.flag(0, 2);
+  if (config_.fire_triggers) return;
   try {
-    if (!config.fire_triggers) query("SET session_replication_role = replica");
+    is_replica_ = query("SET session_replication_role = replica; SHOW session_replication_role").view(0, 0) == "replica";
   } catch (const SqlError& error) {
     if (error.sqlstate() != "42501") throw;
   }
-  is_replica_ = query("SHOW session_replication_role").view(0, 0) == "replica";
+}
+
+void MirrorTables::expect_definition(const std::string& sql_name) {
+  sql_.expect(table_state_query(), {sql_name});
+  TargetTable::expect(sql_, sql_name);
+  SchemaFollower::expect(sql_, sql_name);
+}
+
+std::vector<sql::Session::Rows> MirrorTables::read_ahead(const std::vector<std::string>& statements,
+                                                         const std::vector<sql::UpcomingTable>& tables) {
+  writer_.run_ahead();
+  sql_.forget_reads();
+  const auto results = std::make_shared<std::vector<sql::Session::Rows>>();
+  for (const std::string& statement : statements)
+    sql_.enqueue(statement, {}, [results](const Rows& rows) { results->push_back(texts_of(rows)); });
+  for (const sql::UpcomingTable& upcoming : tables) {
+    const std::string_view schema = stored_name(upcoming.target.schema);
+    const std::string_view name = stored_name(upcoming.target.table);
+    if (!is_identifier(schema) || !is_identifier(name)) continue;
+    const std::string sql_name = qualified(upcoming.target);
+    sql_.expect(table_state_query(), {sql_name});
+    if (!writer_.knows(schema, name)) TargetTable::expect(sql_, sql_name);
+    if (upcoming.begins) expect_definition(sql_name);
+  }
+  sql_.settle();
+  return std::move(*results);
+}
+
+void MirrorTables::expect_inspections(const std::vector<TargetName>& targets) {
+  for (const TargetName& target : targets) sql_.expect(table_state_query(), {qualified(target)});
 }
 
 Rows MirrorTables::query(const std::string& statement, const Connection::Parameters& parameters) {
-  writer_.finish();
+  writer_.pause();
   return sql_.query(statement, parameters);
 }
 
 // The source checks a deferrable constraint after each statement at the earliest, and the sink applies one row at a time.
 void MirrorTables::start_transaction() {
-  if (config_.mode == Mode::kCdc && (!is_replica_ || suspender_.has_suspended()))
-    query(SuspendedObjects::guard_sql(context_) + (is_replica_ ? "" : "; SET CONSTRAINTS ALL DEFERRED"));
+  if (config_.mode == Mode::kCdc && (!is_replica_ || suspender_.has_suspended())) {
+    sql_.execute(SuspendedObjects::guard_sql(context_));
+    if (!is_replica_) sql_.execute("SET CONSTRAINTS ALL DEFERRED");
+  }
+  empty_.reset();
+  has_ddl_ = false;
   // The repeated attempt only has to find out which table is locked.
   is_impatient_ = false;
   if (std::exchange(lock_timed_out_, false)) shorten_lock_waits();
@@ -90,6 +143,7 @@ void MirrorTables::tidy() {
 }
 
 void MirrorTables::before_write(const TargetName& target) {
+  empty_.reset();
   if (written_ != target) written_ = target;
   if (suspender_.is_due(target)) suspend(target, /*empties=*/false);
 }
@@ -114,8 +168,11 @@ TargetTable& MirrorTables::table(const TargetName& target) {
 
 // PostgreSQL refuses to alter or truncate a table that has deferred checks pending.
 void MirrorTables::before_ddl() {
-  writer_.finish();
-  if (!is_replica_) check_deferred_constraints();
+  writer_.pause();
+  has_ddl_ = true;
+  if (is_replica_) return;
+  sql_.execute("SET CONSTRAINTS ALL IMMEDIATE");
+  sql_.execute("SET CONSTRAINTS ALL DEFERRED");
 }
 
 bool MirrorTables::prepare_tracking() {
@@ -202,15 +259,8 @@ bool MirrorTables::is_tracked_in_full(const TargetName& target) {
 }
 
 sql::TargetState MirrorTables::inspect(const TargetName& target) {
-  static const std::string kState = R"(
-      SELECT c.oid,
-        hashtextextended(concat(
-          (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
-           FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
-          (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
-      )" + Suspender::fingerprint_sql() +
-                                    " FROM pg_class c WHERE oid = to_regclass($1)";
-  const Rows rows = writer_.query_prepared(kState.c_str(), qualified(target));
+  writer_.pause();
+  const Rows rows = sql_.read(table_state_query(), {qualified(target)});
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};
   if (!config_.fire_triggers) suspender_.examine(target, qualified(target), rows.empty() ? "" : rows.view(0, 2));
@@ -233,15 +283,19 @@ std::vector<std::string> MirrorTables::missing_generated(const TargetName& targe
 std::string MirrorTables::expression_version(const TargetName& target, const std::string& column) {
   const Column* const present = table(target).column_in_any_case(column);
   if (present == nullptr || !present->generated) return "";
-  return query(fmt::format("SELECT max({}) FROM pg_attrdef JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum "
-                           "WHERE adrelid = to_regclass($1) AND attname = $2",
-                           kExpressionDigest),
-               {qualified(target), present->name})
+  writer_.pause();
+  return sql_
+      .read(fmt::format("SELECT max({}) FROM pg_attrdef JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum "
+                        "WHERE adrelid = to_regclass($1) AND attname = $2",
+                        kExpressionDigest),
+            {qualified(target), present->name})
       .text(0, 0);
 }
 
 bool MirrorTables::is_empty(const TargetName& target) {
-  return query(fmt::format("SELECT FROM {} LIMIT 1", table(target).own_rows())).empty();
+  if (empty_ == target) return true;
+  writer_.pause();
+  return sql_.read_once(any_row_query(table(target).own_rows())).empty();
 }
 
 void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
@@ -258,26 +312,38 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 }
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
+  const std::string sql_name = qualified(change.target);
+  writer_.pause();
+  expect_definition(sql_name);
   static_cast<void>(table(change.target));  // rejects reserved names
   before_write(change.target);
   before_ddl();
-  if (change.refills && !config_.fire_triggers) suspender_.adopt(qualified(change.target));
+  if (change.refills && !config_.fire_triggers) suspender_.adopt(sql_name);
   if (config_.fits_values()) {
+    writer_.parallel().close();  // the server may have no further connection
     EnumTypes types(sql_, config_, context_);
     if (config_.keep_types) install_extensions(sql_, types, table(change.target), change);
     types.follow(change);
   }
   const bool had_key = !table(change.target).primary_key().empty();
-  const bool is_new = query("SELECT to_regclass($1)", {qualified(change.target)}).is_null(0, 0);
-  std::string lost = SchemaFollower(sql_, config_, change).run();
-  if (is_new) pg_dump::hide_new_table(sql_, context_, qualified(change.target));
+  const bool is_new = sql_.read(table_state_query(), {sql_name}).empty();
+  const std::string any_row = any_row_query("ONLY " + sql_name);
+  const auto expect_reads = [&] {
+    expect_definition(sql_name);
+    if (change.refills && !had_key) sql_.expect(any_row);
+  };
+  std::string lost = SchemaFollower(sql_, config_, change, expect_reads).run();
+  if (is_new) pg_dump::hide_new_table(sql_, context_, sql_name);
   writer_.forget();
-  has_new_key_ = change.refills && !had_key && !table(change.target).primary_key().empty() && is_empty(change.target);
+  const bool has_key = !table(change.target).primary_key().empty();
+  if (change.refills && !had_key && (has_key || is_new) && is_empty(change.target)) empty_ = change.target;
+  sql_.forget_reads(any_row);
+  has_new_key_ = has_key && empty_.has_value();
   return lost;
 }
 
 void MirrorTables::review_types(const TargetName& target, std::vector<mirror::LostType>& lost) {
-  writer_.finish();
+  writer_.pause();
   remove_kept_types(sql_, config_, qualified(target), lost);
 }
 
@@ -338,31 +404,32 @@ void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
   // Rows are compared as text, because some types have no equality and 1.0 must not match 1.00.
   const std::string same_values = fmt::format("ROW({})::text = ROW({})::text", old_values, new_values);
   const std::string& source = staged.sql_name();
-  query("ANALYZE " + source);
+  sql_.execute("ANALYZE " + source);
   const auto is_staged = [&](const auto& entry) { return entry.second.generated || staged.column(entry.first) != nullptr; };
   const bool has_own_columns = !std::ranges::all_of(live.columns(), is_staged);
   if (same_key.empty() && has_own_columns) {
     // Rows that the source has as often as the target stay, with the values of the target's own columns.
-    query(
+    sql_.execute(
         fmt::format("DELETE FROM {0} t USING (SELECT v FROM (SELECT ROW({2})::text v, 1 n FROM {0} t UNION ALL SELECT ROW({3})::text, -1 "
                     "FROM {1} s) u GROUP BY v HAVING sum(n) <> 0) changed WHERE changed.v = ROW({2})::text",
                     live.own_rows(), source, old_values, new_values));
     same_key = same_values;
   } else if (same_key.empty()) {
-    query("DELETE FROM " + live.own_rows());
+    sql_.execute("DELETE FROM " + live.own_rows());
   } else {
     // Replacing a changed row avoids conflicts in other unique indexes, but would fire ON DELETE actions and reset the target's own
     // columns.
     const bool replaces = is_replica_ && !has_own_columns;
-    query(fmt::format("DELETE FROM {} t WHERE NOT EXISTS (SELECT FROM {} s WHERE {} AND {})", live.own_rows(), source, same_key,
-                      replaces ? same_values : "true"));
+    sql_.execute(fmt::format("DELETE FROM {} t WHERE NOT EXISTS (SELECT FROM {} s WHERE {} AND {})", live.own_rows(), source, same_key,
+                             replaces ? same_values : "true"));
     if (!replaces && !assignments.empty()) {
-      query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {} AND NOT {}", live.own_rows(), assignments, source, same_key, same_values));
+      sql_.execute(
+          fmt::format("UPDATE {} t SET {} FROM {} s WHERE {} AND NOT {}", live.own_rows(), assignments, source, same_key, same_values));
     }
   }
   if (!names.empty()) {
-    query(fmt::format("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {} s WHERE NOT EXISTS (SELECT FROM {} t WHERE {})",
-                      live.sql_name(), names, new_values, source, live.own_rows(), same_key.empty() ? "false" : same_key));
+    sql_.execute(fmt::format("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {} s WHERE NOT EXISTS (SELECT FROM {} t WHERE {})",
+                             live.sql_name(), names, new_values, source, live.own_rows(), same_key.empty() ? "false" : same_key));
   }
   drop_staging(tracked.target);
 }
@@ -373,7 +440,10 @@ void MirrorTables::drop_staging(const TargetName& target) {
 }
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  // TRUNCATE would create and sync the table's files again.
+  const bool is_needless = change.operation == ChangeOperation::kTruncate && empty_ == target && !options.staging && !config_.fire_triggers;
   before_write(target);
+  if (is_needless) return;
   if (change.operation == ChangeOperation::kTruncate) {
     const bool may_suspend = !options.staging && !is_replica_ && !config_.fire_triggers && config_.apply_truncates;
     if (may_suspend && suspender_.has_active_objects(target) && table(target).exists() && !is_empty(target))
@@ -392,19 +462,27 @@ bool MirrorTables::write_block(const TargetName& target, RowChange& first, const
   before_write(target);
   use_stored_names(first);
   const std::string staging = options.staging ? sql::staging_table(target) : "";
-  return BlockWriter(writer_, config_, {.change = {.optimistic = options.optimistic, .staging = staging}}).write(first, rows);
+  writer_.send_sets();
+  ParallelCopy& parallel = writer_.parallel();
+  if (options.may_repeat && parallel.is_large(qualified(target), rows.block.bytes().size()) && !has_ddl_) parallel.allow(qualified(target));
+  const bool is_whole =
+      BlockWriter(writer_, config_, {.change = {.optimistic = options.optimistic, .staging = staging}}).write(first, rows);
+  parallel.forbid();
+  return is_whole;
 }
 
 bool MirrorTables::defer_key(const sql::TrackedTable& tracked) {
   before_ddl();
   if (!keys_.drop(qualified(tracked.target))) return false;
   writer_.forget();
+  expect_definition(qualified(tracked.target));
   return true;
 }
 
 void MirrorTables::restore_key(const sql::TrackedTable& tracked, bool discards_rows) {
   written_ = tracked.target;
   before_ddl();
+  if (!context_.is_one_off()) writer_.parallel().close();
   keys_.build(qualified(tracked.target), tracked, discards_rows);
   writer_.forget();
 }

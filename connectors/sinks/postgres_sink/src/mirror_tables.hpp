@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -16,12 +17,15 @@ namespace sluice::postgres {
 
 using sql::TargetName;
 
-// PostgreSQL's side of mirroring. In `cdc` mode the constructor also prepares the session for it.
+// PostgreSQL's side of mirroring.
 class MirrorTables final : public sql::MirrorTarget {
  public:
   MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer);
 
+  // Prepares the session for `cdc` mode, after running the statements in `settings`.
+  void set_up(const std::string& settings);
   void start_transaction();
+  void note_untracked_write() { empty_.reset(); }
   // Runs after each transaction, and therefore also in an idle mirror, which checks its tables regularly.
   void tidy();
   void committed() override { tidy(); }
@@ -37,6 +41,9 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] std::string_view configured_schema() const override { return config_.schema; }
   [[nodiscard]] TargetName name_of(const mirror::SourceName& source) override;
+  [[nodiscard]] std::vector<sql::Session::Rows> read_ahead(const std::vector<std::string>& statements,
+                                                           const std::vector<sql::UpcomingTable>& tables) override;
+  void expect_inspections(const std::vector<TargetName>& targets) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
   // Whether the source reads this database, or a physical copy of it.
@@ -61,6 +68,7 @@ class MirrorTables final : public sql::MirrorTarget {
 
  private:
   Rows query(const std::string& statement, const Connection::Parameters& parameters = {});
+  void expect_definition(const std::string& sql_name);
   [[nodiscard]] TargetTable& table(const TargetName& target);
   [[nodiscard]] std::string staging_name(const TargetName& target) const;
   void before_ddl();
@@ -83,8 +91,10 @@ class MirrorTables final : public sql::MirrorTarget {
   std::map<TargetName, bool> long_names_;                          // see is_tracked_in_full
   std::map<std::string, std::string, std::less<>> matched_names_;  // see name_of
   TargetName written_;                                             // the last table that was written or altered
-  bool has_new_key_ = false;                                       // the last call of follow has given an empty table its primary key
-  bool is_impatient_ = false;                                      // the transaction has short lock waits
+  std::optional<TargetName> empty_;  // follow has locked this table and found it empty, and nothing has been written since
+  bool has_ddl_ = false;             // the transaction may have an exclusive lock
+  bool has_new_key_ = false;         // the last call of follow has given an empty table its primary key
+  bool is_impatient_ = false;        // the transaction has short lock waits
 
   // is_table_fault notes what the next attempt must do differently.
   mutable bool lock_timed_out_ = false;

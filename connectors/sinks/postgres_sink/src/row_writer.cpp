@@ -10,6 +10,8 @@ namespace sluice::postgres {
 namespace {
 
 constexpr std::size_t kRunBeforeCopy = 16;  // COPY costs four round trips
+constexpr std::size_t kDoubtedRunBeforeCopy = 256;
+constexpr std::size_t kForgottenStatementsMax = 128;
 
 }  // namespace
 
@@ -19,11 +21,12 @@ void RowWriter::write(const Statement& statement, const Tuple& row, bool may_cop
     run_ = &statement;
     run_length_ = 0;
   }
-  if (++run_length_ <= kRunBeforeCopy) {
+  if (++run_length_ <= (doubted_ == &statement ? kDoubtedRunBeforeCopy : kRunBeforeCopy) && mode_ != Mode::kCopy) {
     send_prepared(statement, row, {.rows_needed = needs_row ? 1U : 0U, .scans = scans});
     return;
   }
-  if (mode_ != Mode::kCopy) finish();
+  // A missing row is reported before the errors of COPY.
+  if (mode_ == Mode::kPipeline && counts_rows_) finish();
   mode_ = Mode::kCopy;
   copy_.write(statement, row);
 }
@@ -31,7 +34,7 @@ void RowWriter::write(const Statement& statement, const Tuple& row, bool may_cop
 void RowWriter::expect_run(const Statement& statement) {
   if (mode_ == Mode::kCopy && run_ != &statement) finish();
   run_ = &statement;
-  run_length_ = kRunBeforeCopy;
+  run_length_ = kDoubtedRunBeforeCopy;
 }
 
 void RowWriter::write_set(const std::string& statement, const std::vector<BinaryParameter>& parameters, std::size_t rows_needed) {
@@ -46,15 +49,16 @@ void RowWriter::write_set(const std::string& statement, const std::vector<Binary
     sizes.push_back(static_cast<int>(bytes.size()));
   }
   const std::vector<int> binary(parameters.size(), 1);
-  sql_.require(PQsendQueryParams(sql_.get(), statement.c_str(), static_cast<int>(sizes.size()), types.data(), pointers_.data(),
-                                 sizes.data(), binary.data(), 0) == 1);
-  pipeline_.push_back({.rows_needed = rows_needed});
+  const auto send = [&](PGconn* raw) {
+    return PQsendQueryParams(raw, statement.c_str(), static_cast<int>(sizes.size()), types.data(), pointers_.data(), sizes.data(),
+                             binary.data(), 0);
+  };
+  sql_.enqueue_call(send, receiver({.rows_needed = rows_needed}));
   sql_.flush();
 }
 
 void RowWriter::enter_pipeline() {
-  if (mode_ == Mode::kCopy) finish();
-  if (mode_ == Mode::kIdle) sql_.require(PQenterPipelineMode(sql_.get()) == 1);
+  end_copy();
   mode_ = Mode::kPipeline;
 }
 
@@ -62,9 +66,8 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row, Comm
   enter_pipeline();
   std::string& name = prepared_[&statement];
   if (name.empty()) {
-    name = fmt::format("s{}", prepared_.size());
-    sql_.require(PQsendPrepare(sql_.get(), name.c_str(), statement.sql().c_str(), 0, nullptr) == 1);
-    pipeline_.emplace_back();
+    name = fmt::format("s{}", ++prepared_count_);
+    sql_.enqueue_call([&](PGconn* raw) { return PQsendPrepare(raw, name.c_str(), statement.sql().c_str(), 0, nullptr); });
   }
   values_.resize(row.size());
   pointers_.resize(row.size());
@@ -73,51 +76,42 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row, Comm
     const std::optional<std::string_view> text = sent_text(row[i], buffer);
     pointers_[i] = text ? values_[i].assign(*text).c_str() : nullptr;
   }
-  sql_.require(PQsendQueryPrepared(sql_.get(), name.c_str(), static_cast<int>(row.size()), pointers_.data(), nullptr, nullptr, 0) == 1);
-  pipeline_.push_back(command);
+  const auto send = [&](PGconn* raw) {
+    return PQsendQueryPrepared(raw, name.c_str(), static_cast<int>(row.size()), pointers_.data(), nullptr, nullptr, 0);
+  };
+  sql_.enqueue_call(send, receiver(command));
+}
+
+Connection::Receiver RowWriter::receiver(Command command) {
+  if (command.rows_needed == 0 && command.scans == nullptr) return {};
+  counts_rows_ = true;
+  return [this, command](const Rows& result) {
+    if (result.status() != PGRES_COMMAND_OK && result.status() != PGRES_TUPLES_OK) return;
+    if (std::strtoull(PQcmdTuples(result.get()), nullptr, 10) < command.rows_needed) is_row_missing_ = true;
+    if (command.scans != nullptr && !result.empty() && result.flag(0, 0)) ++*command.scans;
+  };
 }
 
 void RowWriter::finish() {
   const Mode mode = std::exchange(mode_, Mode::kIdle);
-  if (mode == Mode::kPipeline) finish_pipeline();
-  if (mode == Mode::kCopy) copy_.finish();
-}
-
-void RowWriter::finish_pipeline() {
-  sql_.require(PQpipelineSync(sql_.get()) == 1);
-  sql_.flush();
-  Rows error;
-  bool row_missing = false;
-  for (const auto [needed, scans] : std::exchange(pipeline_, {})) {
-    Rows result = sql_.next_result();
-    sql_.require(result && !sql_.next_result());
-    if (needed > 0 && std::strtoull(PQcmdTuples(result.get()), nullptr, 10) < needed) row_missing = true;
-    if (scans != nullptr && !result.empty() && result.flag(0, 0)) ++*scans;
-    if (!error && result.status() == PGRES_FATAL_ERROR) error = std::move(result);
-  }
-  sql_.require(sql_.next_result().status() == PGRES_PIPELINE_SYNC && PQexitPipelineMode(sql_.get()) == 1);
+  counts_rows_ = false;
+  const Rows error = mode == Mode::kPipeline ? sql_.drain() : Rows();
+  const bool is_row_missing = std::exchange(is_row_missing_, false);
   error.check();
-  if (row_missing) reject_record("the row that this event changes is not in the target table");
+  if (mode == Mode::kCopy) copy_.finish();
+  if (is_row_missing) reject_record("the row that this event changes is not in the target table");
 }
 
-Rows RowWriter::query_prepared(const char* constant_sql, const std::string& parameter) {
-  finish();
-  if (!prepared_queries_.contains(constant_sql)) {
-    const std::string name = fmt::format("q{}", prepared_queries_.size());
-    sql_.require(PQsendPrepare(sql_.get(), name.c_str(), constant_sql, 0, nullptr) == 1);
-    sql_.finish();
-    prepared_queries_[constant_sql] = name;
-  }
-  const char* const value = parameter.c_str();
-  sql_.require(PQsendQueryPrepared(sql_.get(), prepared_queries_[constant_sql].c_str(), 1, &value, nullptr, nullptr, 0) == 1);
-  return sql_.finish();
+void RowWriter::end_copy() {
+  if (mode_ == Mode::kCopy) finish();
 }
 
 void RowWriter::forget_statements() {
-  sql_.query("DEALLOCATE ALL");
   prepared_.clear();
-  prepared_queries_.clear();
-  run_ = nullptr;
+  run_ = doubted_ = nullptr;
+  if (prepared_count_ < kForgottenStatementsMax) return;
+  sql_.deallocate_all();
+  prepared_count_ = 0;
 }
 
 }  // namespace sluice::postgres

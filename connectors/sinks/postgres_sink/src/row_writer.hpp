@@ -18,7 +18,7 @@ class RowWriter {
     std::string bytes;
   };
 
-  explicit RowWriter(Connection& sql) : sql_(sql) {}
+  RowWriter(Connection& sql, ParallelCopy& parallel) : sql_(sql), copy_(sql, parallel) {}
 
   // With `needs_row`, a statement that finds no row is an error. If the statement has a locator and scans, finish increments `scans`.
   void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row, std::size_t* scans = nullptr);
@@ -28,9 +28,11 @@ class RowWriter {
   void write_set(const std::string& statement, const std::vector<BinaryParameter>& parameters, std::size_t rows_needed);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
   void finish();
-  // Calls finish and runs a query with one parameter. The server keeps the plan, which takes longer to make than a catalog query to run.
-  [[nodiscard]] Rows query_prepared(const char* constant_sql, const std::string& parameter);
-  // Call after finish, before any statement is destroyed.
+  // Makes the connection take queries again. They may throw the error of an earlier row.
+  void end_copy();
+  // The run of inserts with this statement may well be short, as in a snapshot of small tables. COPY begins later.
+  void doubt_run(const Statement& statement) { doubted_ = &statement; }
+  // Call after end_copy, before any statement is destroyed.
   void forget_statements();
 
  private:
@@ -42,16 +44,18 @@ class RowWriter {
 
   void enter_pipeline();
   void send_prepared(const Statement& statement, const Tuple& row, Command command);
-  void finish_pipeline();
+  [[nodiscard]] Connection::Receiver receiver(Command command);
 
   Connection& sql_;
   Mode mode_ = Mode::kIdle;
   const Statement* run_ = nullptr;  // the statement of the current run of inserts
   std::size_t run_length_ = 0;
   std::unordered_map<const Statement*, std::string> prepared_;
-  std::unordered_map<const char*, std::string> prepared_queries_;
-  std::vector<Command> pipeline_;
-  CopyWriter copy_{sql_};
+  const Statement* doubted_ = nullptr;
+  std::size_t prepared_count_ = 0;  // includes the forgotten statements, which the server still has
+  bool counts_rows_ = false;        // in a result that finish has yet to check
+  bool is_row_missing_ = false;
+  CopyWriter copy_;
   std::vector<std::string> values_;
   std::vector<const char*> pointers_;
 };

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -47,16 +48,48 @@ constexpr const char* kKeptAttributes = R"(
           AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = old.oid AND casttarget = new.oid AND castcontext <> 'e') AS recasts) facts
     WHERE attrelid = $1::regclass AND attname = $2)";
 
+constexpr const char* kFollowedTable = "SELECT oid, relkind = 'r', relkind IN ('r', 'p') FROM pg_class WHERE oid = to_regclass($1)";
+
+constexpr const char* kFollowedColumns = R"(
+      WITH RECURSIVE base AS (
+        SELECT attnum, atttypid AS type, atttypmod AS modifier, 0 AS depth
+        FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped
+        UNION ALL
+        SELECT attnum, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), depth + 1
+        FROM base JOIN pg_type ON oid = type WHERE typtype = 'd' OR typoutput = 'array_out'::regproc)
+      SELECT DISTINCT ON (attnum) attname, attnum, format_type(atttypid, atttypmod), type, modifier, attgenerated <> '', attidentity <> '',
+        (SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation c, pg_type t
+         WHERE c.oid = attcollation AND t.oid = atttypid AND attcollation <> typcollation)
+      FROM base JOIN pg_attribute USING (attnum) WHERE attrelid = to_regclass($1) ORDER BY attnum, depth DESC)";
+
+constexpr const char* kFollowedKeys = R"(
+      SELECT indexrelid, attname, conname
+      FROM pg_index LEFT JOIN pg_constraint ON conrelid = indrelid AND conindid = indexrelid AND contype = 'p'
+        CROSS JOIN unnest((indkey::int2[])[0:indnkeyatts - 1]) n LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = n
+      WHERE indrelid = (SELECT to_regclass($1)) AND indisunique AND indisvalid AND indpred IS NULL ORDER BY 1)";
+
+constexpr std::string_view kAddPrimaryKey = "ADD PRIMARY KEY";
+
 }  // namespace
 
-SchemaFollower::SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change)
+void SchemaFollower::expect(Connection& sql, const std::string& table) {
+  for (const char* query : {kFollowedTable, kFollowedColumns, kFollowedKeys}) sql.expect(query, {table});
+}
+
+SchemaFollower::SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change,
+                               std::function<void()> expect_reads)
     : sql_(sql),
       config_(config),
       change_(change),
       table_(checked_name(stored_name(change.target.schema)) + '.' + checked_name(stored_name(change.target.table))),
+      expect_reads_(std::move(expect_reads)),
       before_(change.before) {}
 
 std::string SchemaFollower::run() {
+  for (const Tracked& column : change_.after) {
+    expect_type(sql_, column.type, column.modifier);
+    if (!column.base_type.empty()) expect_type(sql_, column.base_type, column.base_modifier);
+  }
   const bool exists = load();
   choose_names();
   if (!exists) {
@@ -108,8 +141,8 @@ std::string SchemaFollower::definition_of(const Tracked& column) {
 bool SchemaFollower::rounds(const Tracked& column, const Attribute& target) {
   if (type_of(column) == target.type) return false;
   const Rows source =
-      sql_.query("SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END FROM pg_type WHERE oid = to_regtype($1)",
-                 {type_of(column)});
+      sql_.read("SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END FROM pg_type WHERE oid = to_regtype($1)",
+                {type_of(column)});
   int modifier = -1;
   const std::string& digits = column.base_type.empty() ? column.modifier : column.base_modifier;
   std::from_chars(digits.data(), digits.data() + digits.size(), modifier);
@@ -152,12 +185,7 @@ mirror::ColumnPlan SchemaFollower::plan() {
 }
 
 void SchemaFollower::load_keys() {
-  const Rows parts = sql_.query(R"(
-      SELECT indexrelid, attname, conname
-      FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'p'
-        CROSS JOIN unnest((indkey::int2[])[0:indnkeyatts - 1]) n LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = n
-      WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL ORDER BY 1)",
-                                {table_});
+  const Rows parts = sql_.read(kFollowedKeys, {table_});
   for (int i = 0; i < parts.size(); ++i) {
     if (i == 0 || parts.view(i, 0) != parts.view(i - 1, 0)) found_.keys.push_back({.is_primary = !parts.is_null(i, 2)});
     found_.keys.back().columns.insert(parts.text(i, 1));
@@ -167,22 +195,12 @@ void SchemaFollower::load_keys() {
 }
 
 bool SchemaFollower::load() {
-  const Rows table = sql_.query("SELECT oid, relkind = 'r', relkind IN ('r', 'p') FROM pg_class WHERE oid = to_regclass($1)", {table_});
+  expect(sql_, table_);
+  const Rows table = sql_.read(kFollowedTable, {table_});
   if (table.empty()) return false;
   is_table_ = table.flag(0, 2);
   own_rows_ = (table.flag(0, 1) ? "ONLY " : "") + table_;
-  const Rows rows = sql_.query(R"(
-      WITH RECURSIVE base AS (
-        SELECT attnum, atttypid AS type, atttypmod AS modifier, 0 AS depth
-        FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped
-        UNION ALL
-        SELECT attnum, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), depth + 1
-        FROM base JOIN pg_type ON oid = type WHERE typtype = 'd' OR typoutput = 'array_out'::regproc)
-      SELECT DISTINCT ON (attnum) attname, attnum, format_type(atttypid, atttypmod), type, modifier, attgenerated <> '', attidentity <> '',
-        (SELECT format('%s.%I', collnamespace::regnamespace, collname) FROM pg_collation c, pg_type t
-         WHERE c.oid = attcollation AND t.oid = atttypid AND attcollation <> typcollation)
-      FROM base JOIN pg_attribute USING (attnum) WHERE attrelid = $1 ORDER BY attnum, depth DESC)",
-                               {table.text(0, 0)});
+  const Rows rows = sql_.read(kFollowedColumns, {table_});
   attributes_.clear();
   for (int i = 0; i < rows.size(); ++i) {
     attributes_[rows.text(i, 0)] = {.number = std::stoll(rows.text(i, 1)),
@@ -207,10 +225,16 @@ void SchemaFollower::create() {
   }
   if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   // Workers that race to create a schema would get a unique violation.
-  sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+  sql_.enqueue("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   const std::string schema = quote(change_.target.schema);
-  if (sql_.query("SELECT to_regnamespace($1)", {schema}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + schema);
-  sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", table_, columns));
+  if (sql_.read("SELECT to_regnamespace($1)", {schema}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + schema);
+  sql_.enqueue(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", table_, columns));
+  reload();
+}
+
+void SchemaFollower::reload() {
+  sql_.forget_reads(table_);
+  expect_reads_();
   static_cast<void>(load());
 }
 
@@ -220,13 +244,16 @@ const SchemaFollower::Tracked* SchemaFollower::previous(const Tracked& column) c
 }
 
 void SchemaFollower::alter(const std::string& action) {
-  run_ddl(sql_, fmt::format("ALTER TABLE {} {}", table_, action));
+  enqueue_ddl(sql_, fmt::format("ALTER TABLE {} {}", table_, action));
+  if (action.starts_with(kAddPrimaryKey) && own_rows_ != table_) return reload();
+  sql_.forget_reads();  // other actions also change partitions and child tables
   static_cast<void>(load());
 }
 
 void SchemaFollower::alter_or_empty(const std::string& action, const std::string& action_when_empty) {
   if (!change_.refills || change_.shared || change_.keeps_rows) return alter(action);
-  sql_.query("SAVEPOINT sluice_alter");
+  sql_.settle();
+  sql_.enqueue("SAVEPOINT sluice_alter");
   try {
     alter(action);
   } catch (const SqlError& error) {
@@ -235,7 +262,7 @@ void SchemaFollower::alter_or_empty(const std::string& action, const std::string
     sql_.query(fmt::format("ROLLBACK TO sluice_alter; DELETE FROM {}", own_rows_));
     alter(action_when_empty);
   }
-  sql_.query("RELEASE sluice_alter");
+  sql_.enqueue("RELEASE sluice_alter");
 }
 
 void SchemaFollower::demand(const std::string& reason, const std::string& action) const {
@@ -402,7 +429,7 @@ void SchemaFollower::follow_key(const Step& step) {
   }
   if (step.kind != Step::Kind::kAddKey && step.kind != Step::Kind::kAddUnique) return;
   const std::string action =
-      fmt::format("ADD {} ({})", step.kind == Step::Kind::kAddKey ? "PRIMARY KEY" : "UNIQUE", key_list(change_.after));
+      fmt::format("{} ({})", step.kind == Step::Kind::kAddKey ? kAddPrimaryKey : "ADD UNIQUE", key_list(change_.after));
   if (step.is_refused) {
     throw ConnectorError("postgres.setup",
                          fmt::format("the source's key is ({}), but table {} has no unique index on it", key_list(change_.after), table_),

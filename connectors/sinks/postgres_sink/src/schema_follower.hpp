@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -15,7 +16,10 @@ namespace sluice::postgres {
 // Carries out MirrorTarget::follow for one table. Columns are tracked by attnum on both sides.
 class SchemaFollower {
  public:
-  SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change);
+  // `expect_reads` runs when the creation of an ordinary table, or of its primary key, has been queued.
+  SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change, std::function<void()> expect_reads);
+  // Queues the reads of the table's definition.
+  static void expect(Connection& sql, const std::string& table);
 
   // Returns why existing rows now lack values, or an empty text.
   [[nodiscard]] std::string run();
@@ -35,6 +39,8 @@ class SchemaFollower {
 
   [[nodiscard]] bool load();
   void create();
+  // Follows a queued statement that changes only this table.
+  void reload();
   // The result is valid until the next `load`.
   [[nodiscard]] std::string_view column_name(std::string_view source_name) const;
   void choose_names();
@@ -69,6 +75,7 @@ class SchemaFollower {
   const SinkConfig& config_;
   const sql::SchemaChange& change_;
   const std::string table_;
+  const std::function<void()> expect_reads_;
   std::vector<Tracked> before_;
   std::map<std::string, Attribute> attributes_;
   std::map<std::vector<std::string>, std::string> types_;

@@ -61,7 +61,7 @@ constexpr const char* kColumnFacts = R"(
     LEFT JOIN LATERAL (
       SELECT format('%s.%I', pronamespace::regnamespace, proname) AS function, pronargs = 3 AS takes_flag
       FROM pg_cast JOIN pg_proc p ON p.oid = castfunc WHERE atttypmod >= 0 AND castsource = base AND casttarget = base) m ON true
-    WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped)";
+    WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped)";
 
 bool is_plain_integer(std::string_view text) {
   if (text == "0") return true;
@@ -114,17 +114,21 @@ bool SetStatement::can_check(const Tuple& values) const {
   return !check_sql.empty() && std::ranges::none_of(not_null, is_null) && bytes <= kIndexedTextBytesMax;
 }
 
-SetRules::SetRules(RowWriter& writer, const TargetTable& table) : sql_name_(table.sql_name()) {
-  const Rows facts = writer.query_prepared(kTableFacts, sql_name_);
+void SetRules::expect(Connection& sql, const TargetTable& table) {
+  for (const char* query : {kTableFacts, kColumnFacts}) sql.expect(query, {table.sql_name()});
+}
+
+SetRules::SetRules(Connection& sql, const TargetTable& table) : sql_name_(table.sql_name()) {
+  expect(sql, table);
+  const Rows facts = sql.read(kTableFacts, {sql_name_});
   reorders_ = !facts.empty() && facts.flag(0, 1);
   if (!reorders_) return;
   collapses_ = facts.flag(0, 2);
   only_casts_fail_ = facts.flag(0, 3);
-  load_columns(writer, facts.text(0, 0));
+  load_columns(sql.read(kColumnFacts, {sql_name_}));
 }
 
-void SetRules::load_columns(RowWriter& writer, const std::string& oid) {
-  const Rows rows = writer.query_prepared(kColumnFacts, oid);
+void SetRules::load_columns(const Rows& rows) {
   for (int i = 0; i < rows.size(); ++i) {
     columns_[rows.text(i, 0)] = {
         .type = rows.text(i, 1),

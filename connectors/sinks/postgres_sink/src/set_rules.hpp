@@ -51,7 +51,9 @@ struct SetStatement {
 class SetRules {
  public:
   // The transaction must have written the table, so that its lock keeps the definition as it is.
-  SetRules(RowWriter& writer, const TargetTable& table);
+  SetRules(Connection& sql, const TargetTable& table);
+  // Queues the reads of the constructor, on the same condition.
+  static void expect(Connection& sql, const TargetTable& table);
 
   // Nothing if such changes must be applied one by one, in order. `row` is the change's statement, and outlives the result.
   [[nodiscard]] std::optional<SetStatement> plan(const Statement& row, const RowChange& change) const;
@@ -72,7 +74,7 @@ class SetRules {
     ArrayType array_type;
   };
 
-  void load_columns(RowWriter& writer, const std::string& oid);
+  void load_columns(const Rows& rows);
   [[nodiscard]] bool find_key(const RowChange& change, SetStatement& set) const;
   void write_sql(const RowChange& change, bool has_every_column, SetStatement& set) const;
   [[nodiscard]] std::string update_sql(const SetStatement& set, std::string_view changes, std::string_view insert) const;

@@ -7,9 +7,10 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr std::size_t kChangesBeforeSets = 64;  // reading the catalog costs about as much as these
-constexpr std::size_t kSetRowsMin = 16;         // and planning a set as much as these
-constexpr std::size_t kCopyRowsMin = 128;       // COPY first waits for the sets before it
+constexpr std::size_t kChangesBeforeSets = 64;     // reading the catalog costs about as much as these
+constexpr std::size_t kChangesBeforeBusySets = 4;  // the other busy tables are probably locked by then
+constexpr std::size_t kSetRowsMin = 16;            // and planning a set as much as these
+constexpr std::size_t kCopyRowsMin = 128;          // COPY first waits for the sets before it
 constexpr std::size_t kSetRowsMax = 4096;
 // The server applies about a quarter of a full batch while the rest is decoded.
 constexpr std::size_t kChangesBeforeFirstSet = 1024;
@@ -39,13 +40,31 @@ void SetWriter::Collected::read(const Entry& entry, Tuple& values) const {
   }
 }
 
+bool SetWriter::is_busy(const TargetTable* target) const {
+  return std::ranges::count(busy_, target) > 0;
+}
+
+// The same round trip serves the other tables that will probably need their rules.
+void SetWriter::load_rules(const TargetTable& needed) {
+  writer_.end_copy();
+  std::vector<const TargetTable*> due;
+  for (const auto& [target, table] : tables_) {
+    if (!table.rules && (target == &needed || table.changes >= kSetRowsMin || is_busy(target))) due.push_back(target);
+  }
+  for (const TargetTable* target : due) SetRules::expect(sql_, *target);
+  for (const TargetTable* target : due) tables_.at(target).rules.emplace(sql_, *target);
+}
+
 const SetStatement* SetWriter::plan(Table& table, const Change& change) {
   if (++table.changes == 1) return nullptr;  // locks the table
-  if (table.changes <= kChangesBeforeSets && std::ranges::count(busy_, &change.table) == 0) return nullptr;
-  if (!table.rules) table.rules.emplace(writer_, change.table);
+  if (!table.rules) {
+    if (table.changes <= kChangesBeforeSets && !is_busy(&change.table)) return nullptr;
+    if (table.changes <= kChangesBeforeBusySets && tables_.size() < busy_.size()) return nullptr;
+    load_rules(change.table);
+  }
   const auto [planned, added] = table.statements.try_emplace(&change.statement);
   std::optional<SetStatement>& statement = planned->second;
-  if (added) statement = table.rules->plan(change.statement, change.change);
+  if (added && table.rules) statement = table.rules->plan(change.statement, change.change);
   if (added && statement) statement->number = table.statements.size();
   return statement ? &*statement : nullptr;
 }

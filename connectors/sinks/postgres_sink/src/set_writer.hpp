@@ -29,7 +29,7 @@ class SetWriter {
     bool needs_row;
   };
 
-  explicit SetWriter(RowWriter& writer) : writer_(writer) {}
+  SetWriter(Connection& sql, RowWriter& writer) : sql_(sql), writer_(writer) {}
 
   // Returns false if the caller must call send and then write the change itself.
   [[nodiscard]] bool add(const Change& change);
@@ -75,12 +75,15 @@ class SetWriter {
   using Group = std::span<const Entry>;
 
   [[nodiscard]] const SetStatement* plan(Table& table, const Change& change);
+  [[nodiscard]] bool is_busy(const TargetTable* target) const;
+  void load_rules(const TargetTable& needed);
   void follow(Collected& collected, Entry& earlier, Entry& entry, const Tuple& values);
   void send(Table& table);
   void send_wave(const Collected& collected, Group wave);
   void send_rows(const Collected& collected, Group group, bool copies);
   void send_set(const Collected& collected, Group group, const std::string& sql);
 
+  Connection& sql_;
   RowWriter& writer_;
   std::map<const TargetTable*, Table> tables_;
   std::vector<Table*> waiting_;           // the tables with collected changes

@@ -29,6 +29,9 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
   b.optional("keep_types", &SinkConfig::keep_types, false,
              "In a mirror, give a new column the source's collation, and install its type's extension if PostgreSQL trusts it.");
+  b.optional<std::int64_t>(
+      "jobs", &SinkConfig::jobs, 1, {1, 16},
+      "In `cdc` mode, the most connections that fill a large new table. After a failure, it can show rows twice until its snapshot ends.");
   b.optional("replace_nul", &SinkConfig::replace_nul, false, "Store U+2400 for each NUL character in text and jsonb values.");
   b.optional("fire_triggers", &SinkConfig::fire_triggers, false, "In `cdc` mode, let the target's triggers and foreign keys act.");
   b.optional(

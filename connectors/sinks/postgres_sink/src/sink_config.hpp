@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "connectors/lib/postgres/connection.hpp"
@@ -16,6 +17,7 @@ struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   bool check_foreign_keys = true;
   bool replace_nul = false;
   bool keep_types = false;
+  std::int64_t jobs = 1;
 
   static void bind(Binding<SinkConfig>& b);
   void validate() const;

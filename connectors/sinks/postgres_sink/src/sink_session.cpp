@@ -27,18 +27,36 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       preparer_(kRowDatabase, config, context, decoder_, engine, planner_, *this),
       writer_(sql_, config, context),
       mirror_(*this, sql_, config, context, writer_) {
-  sql_.set_up(Workload::kSink);
-  if (config.mode != Mode::kCdc && !config.load.is_set && !context.is_one_off()) sql_.set_up(Workload::kServerLimits);
+  const int version = PQserverVersion(sql_.get());
+  std::string settings = session_setup(Workload::kSink, version);
+  if (config.mode != Mode::kCdc && !config.load.is_set && !context.is_one_off())
+    settings += session_setup(Workload::kServerLimits, version);
+  config.mode == Mode::kCdc ? mirror_.set_up(settings) : static_cast<void>(sql_.query(settings));
   // A load's offsets are beside its staging table.
   if (config.load.is_staged() && !config.schema.empty())
     sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)",
                {quote(config.schema)});
 }
 
+// A statement that can wait for a lock outdates the connection's reads.
 sql::Session::Rows SinkSession::query(const std::string& statement) {
+  const bool selects = statement.starts_with("SELECT ");
+  selects ? writer_.pause() : writer_.finish();
+  return texts_of(selects && !statement.ends_with(" FOR UPDATE") ? sql_.read_once(statement) : sql_.query(statement));
+}
+
+void SinkSession::execute(const std::string& statement) {
+  writer_.pause();
+  sql_.execute(statement);
+}
+
+void SinkSession::flush() {
   writer_.finish();
-  const auto result = sql_.query(statement);
-  Rows rows;
+  sql_.settle();
+}
+
+sql::Session::Rows texts_of(const Rows& result) {
+  sql::Session::Rows rows;
   for (int row = 0; row < result.size(); ++row) {
     rows.emplace_back();
     for (int column = 0; column < PQnfields(result.get()); ++column) rows.back().push_back(result.text(row, column));
@@ -72,6 +90,7 @@ void SinkSession::create_offsets_table_if_missing() {
     return;
   }
   create_private_table(sql_, table, fmt::format("({})", kOffsetColumns), PrivateKind::kShared);
+  has_private_offsets_ = true;
 }
 
 std::string SinkSession::begin_direct_load(std::string_view connector) {
@@ -161,6 +180,7 @@ void SinkSession::adapt(const RowChange& change, const sql::RowSource& source) {
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
   RowChange* const change = engine_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
+  mirror_.note_untracked_write();
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (config_.mode == Mode::kCdc) match_other_case(*change);
   if (!preparer_.prepare(record, *change)) return;
@@ -184,9 +204,10 @@ std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& row
 void SinkSession::rollback(bool /*first_attempt*/) {
   writer_.discard();
   try {
-    writer_.finish();
+    flush();
   } catch (const OutcomeError&) {
     // Rows that failed no longer matter, but a connection in an unknown state does.
+    sql_.drain();
     const auto status = PQtransactionStatus(sql_.get());
     if (status != PQTRANS_INERROR && status != PQTRANS_INTRANS) throw;
   }

@@ -25,11 +25,16 @@ inline constexpr std::string_view kOffsetColumns = R"(
     connector text, topic text, partition integer, incarnation numeric, cluster_id text, next_offset bigint NOT NULL,
     applied jsonb, updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (connector, topic, partition, incarnation, cluster_id))";
 
+[[nodiscard]] sql::Session::Rows texts_of(const Rows& result);
+
 class SinkSession final : public sql::Session, private sql::TableEditor {
  public:
   SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine);
 
   Rows query(const std::string& statement) override;
+  void begin() override { sql_.begin(); }
+  void execute(const std::string& statement) override;
+  [[nodiscard]] Connection& connection() { return sql_; }
   [[nodiscard]] std::string literal(std::string_view text) const override;
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
@@ -39,7 +44,7 @@ class SinkSession final : public sql::Session, private sql::TableEditor {
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic) override;
-  void flush() override { writer_.finish(); }
+  void flush() override;
   void rollback(bool first_attempt) override;
   [[nodiscard]] bool is_record_fault(const ConnectorError& error) const override;
   [[nodiscard]] std::string record_fault_text(const ConnectorError& error) const override;

@@ -72,7 +72,7 @@ struct SuspendedObjects::Object {
 };
 
 bool has_suspended_table(Connection& sql) {
-  return sql.query("SELECT has_table_privilege(to_regclass($1), 'DELETE')", {std::string(sql::kSuspendedTable)}).flag(0, 0);
+  return sql.read("SELECT has_table_privilege(to_regclass($1), 'DELETE')", {std::string(sql::kSuspendedTable)}).flag(0, 0);
 }
 
 std::string foreign_key_head_sql(std::string_view table, std::string_view columns, std::string_view parent,
@@ -133,7 +133,8 @@ std::string SuspendedObjects::attempt(const std::string& statements) {
 
 SuspendedObjects::Problems SuspendedObjects::restore() {
   // The first transaction of a killed sink can still be committing.
-  sql_.query(fmt::format("SELECT pg_advisory_lock({})", restore_lock_id(context_)));
+  sql_.enqueue(fmt::format("SELECT pg_advisory_lock({})", restore_lock_id(context_)));
+  sql_.enqueue_sync();
   Problems problems;
   for (const Object& object : has_suspended_table(sql_) ? list() : std::vector<Object>()) {
     const bool is_left = object.is_key() && !object.is_obsolete && (object.validates || object.is_partitioned);

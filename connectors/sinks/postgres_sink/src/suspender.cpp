@@ -157,11 +157,12 @@ void Suspender::suspend(const sql::TargetName& target, const std::string& table,
 
 void Suspender::adopt(const std::string& table) {
   if (!has_suspended_table(sql_)) return;
-  const Rows adopted = sql_.query(fmt::format("UPDATE {} SET connector = $2 FROM pg_class c WHERE c.oid = to_regclass($1) "
-                                              "AND connector <> $2 AND relation::oid = ANY ({}) RETURNING 1",
-                                              sql::kSuspendedTable, kTableTree),
-                                  {table, std::string(context_.connector_key())});
-  if (!adopted.empty()) next_show_ns_ = 0;
+  sql_.enqueue(fmt::format("UPDATE {} SET connector = $2 FROM pg_class c WHERE c.oid = to_regclass($1) "
+                           "AND connector <> $2 AND relation::oid = ANY ({}) RETURNING 1",
+                           sql::kSuspendedTable, kTableTree),
+               {table, std::string(context_.connector_key())}, [this](const Rows& adopted) {
+                 if (!adopted.empty()) next_show_ns_ = 0;
+               });
 }
 
 void Suspender::show() {

@@ -19,6 +19,44 @@ namespace sluice::postgres {
 namespace {
 
 constexpr std::size_t kColumnsMax = 1600;
+// It outlasts `deadlock_timeout`, after which the server cancels an autovacuum that is in the way. The odd value is not a user's.
+constexpr std::string_view kDdlLockTimeout = "2001ms";
+
+constexpr const char* kTargetColumns = R"(
+      SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a',
+        (WITH RECURSIVE base(type, modifier, depth) AS (
+           SELECT atttypid, atttypmod, 0
+           UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
+         SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1),
+        typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation),
+        col_description(attrelid, attnum), atttypid, atttypmod,
+        (SELECT array_position((indkey::int2[])[0:indnkeyatts - 1], attnum) FROM pg_index
+         WHERE indrelid = attrelid AND indimmediate AND (indisprimary OR indisreplident) ORDER BY indisreplident DESC LIMIT 1)
+      FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0)";
+
+// Even a disabled rule for updates prevents ON CONFLICT.
+std::string target_facts_query() {
+  return fmt::format(R"(
+      SELECT oid, relkind IN ('r', 'p') AND NOT row_security_active(oid) AND rules.are_off, relkind = 'r',
+        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) OR rules.are_off AND rules.concern_updates
+      FROM pg_class c, LATERAL (
+        SELECT count(*) FILTER (WHERE ev_enabled::text IN {}) = 0 AS are_off, bool_or(ev_type = '2') AS concern_updates
+        FROM pg_rewrite WHERE ev_class = c.oid) rules
+      WHERE oid = to_regclass($1))",
+                     kActiveStates);
+}
+
+std::string type_name_query(const std::string& native_type) {
+  const bool built_in = !native_type.empty() && native_type.size() < 6 && native_type.find_first_not_of("0123456789") == std::string::npos;
+  return fmt::format(
+      "SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1 "
+      "AND obj_description(CASE WHEN typelem = 0 THEN oid ELSE typelem END, 'pg_type') IS DISTINCT FROM $3",
+      built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)");
+}
+
+std::string change_lock_timeout(std::string_view from, std::string_view to) {
+  return fmt::format("SELECT set_config('lock_timeout', '{}', true) WHERE current_setting('lock_timeout') = '{}'", to, from);
+}
 
 }  // namespace
 
@@ -56,12 +94,19 @@ TypeKind kind_of(std::string_view output_function) {
   return output_function == "array_out" ? TypeKind::kList : TypeKind::kOther;
 }
 
-// Two seconds outlast `deadlock_timeout`, after which the server cancels an autovacuum that is in the way.
 void run_ddl(Connection& sql, const std::string& statement) {
-  const bool shortens = sql.query("SHOW lock_timeout").view(0, 0) == kMirrorLockTimeout;
-  if (shortens) sql.query("SET LOCAL lock_timeout = '2s'");
-  sql.query(statement);
-  if (shortens) sql.query(fmt::format("SET LOCAL lock_timeout = '{}'", kMirrorLockTimeout));
+  sql.query(fmt::format("{}; {}; {}", change_lock_timeout(kMirrorLockTimeout, kDdlLockTimeout), statement,
+                        change_lock_timeout(kDdlLockTimeout, kMirrorLockTimeout)));
+}
+
+void enqueue_ddl(Connection& sql, const std::string& statement) {
+  sql.enqueue(change_lock_timeout(kMirrorLockTimeout, kDdlLockTimeout));
+  sql.enqueue(statement);
+  sql.enqueue(change_lock_timeout(kDdlLockTimeout, kMirrorLockTimeout));
+}
+
+void expect_type(Connection& sql, const std::string& native_type, const std::string& native_modifier) {
+  sql.expect(type_name_query(native_type), {native_type, native_modifier, kOwnEnumComment});
 }
 
 std::string checked_name(std::string_view name) {
@@ -72,12 +117,7 @@ std::string checked_name(std::string_view name) {
 // Type names come from the server, never from the record. A mirror's enum is left to find_enum, because its users must add labels.
 std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier, const std::string& base_type,
                          const std::string& base_modifier) {
-  const bool built_in = !native_type.empty() && native_type.size() < 6 && native_type.find_first_not_of("0123456789") == std::string::npos;
-  const Rows known =
-      sql.query(fmt::format("SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1 "
-                            "AND obj_description(CASE WHEN typelem = 0 THEN oid ELSE typelem END, 'pg_type') IS DISTINCT FROM $3",
-                            built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)"),
-                {native_type, native_modifier, kOwnEnumComment});
+  const Rows known = sql.read(type_name_query(native_type), {native_type, native_modifier, kOwnEnumComment});
   if (!known.empty()) return known.text(0, 0);
   return base_type.empty() ? "text" : resolve_type(sql, base_type, base_modifier);
 }
@@ -90,44 +130,41 @@ void refuse_source_table(std::string_view sql_name) {
 TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name)
     : sql_(sql),
       config_(config),
-      schema_(schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : std::string(schema)),
+      schema_(schema.empty() ? sql.read("SELECT coalesce(current_schema(), 'public')").text(0, 0) : std::string(schema)),
       name_(name),
       sql_name_(checked_name(schema_) + '.' + checked_name(name)) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table || name == sql::kTablesTable ||
       name == sql::kHeldTable || name == sql::kSuspendedTable) {
     reject_record(fmt::format("records may not change the reserved table {}", sql_name_));
   }
-  load();
+  read_definition();
 }
 
 void TargetTable::load() {
-  // Even a disabled rule for updates prevents ON CONFLICT.
-  const Rows table = sql_.query(fmt::format(R"(
-      SELECT oid, relkind IN ('r', 'p') AND NOT row_security_active(oid) AND rules.are_off, relkind = 'r',
-        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) OR rules.are_off AND rules.concern_updates
-      FROM pg_class c, LATERAL (
-        SELECT count(*) FILTER (WHERE ev_enabled::text IN {}) = 0 AS are_off, bool_or(ev_type = '2') AS concern_updates
-        FROM pg_rewrite WHERE ev_class = c.oid) rules
-      WHERE oid = to_regclass($1))",
-                                            kActiveStates),
-                                {sql_name_});
+  sql_.forget_reads(sql_name_);
+  read_definition();
+}
+
+void TargetTable::expect(Connection& sql, const std::string& sql_name) {
+  sql.expect(target_facts_query(), {sql_name});
+  sql.expect(kTargetColumns, {sql_name});
+}
+
+void TargetTable::read_definition() {
+  expect(sql_, sql_name_);
+  const Rows table = sql_.read(target_facts_query(), {sql_name_});
+  const Rows rows = sql_.read(kTargetColumns, {sql_name_});
   exists_ = !table.empty();
   primary_key_.clear();
   if (!exists_) return;
   own_rows_ = (table.flag(0, 2) ? "ONLY " : "") + sql_name_;
   supports_copy_ = table.flag(0, 1);
   refuses_on_conflict_ = table.flag(0, 3);
-  primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
-  const Rows rows = sql_.query(R"(
-      SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a',
-        (WITH RECURSIVE base(type, modifier, depth) AS (
-           SELECT atttypid, atttypmod, 0
-           UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
-         SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1),
-        typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation),
-        col_description(attrelid, attnum), atttypid, atttypmod
-      FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
-                               {table.text(0, 0)});
+  std::map<std::uint64_t, std::string> key;
+  for (int i = 0; i < rows.size(); ++i) {
+    if (!rows.is_null(i, 10)) key[rows.number(i, 10)] = rows.text(i, 0);
+  }
+  for (const auto& [position, name] : key) primary_key_.push_back(name);
   by_name_.clear();
   columns_.clear();
   loose_columns_.clear();
@@ -313,16 +350,16 @@ void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) 
 void TargetTable::truncate(const RowChange& change, std::string_view source_slot, bool atomic) {
   if (!exists_ && change.source_columns.empty()) return;  // nothing to empty, and nothing to create the table from
   adapt(change);
-  const Rows facts = sql_.query(R"(
+  const Rows facts = sql_.read(R"(
       SELECT EXISTS (SELECT FROM pg_replication_slots, pg_control_system(), pg_publication_tables
                      WHERE system_identifier || '/' || slot_name = $2 AND database = current_database()
                        AND schemaname = $3 AND tablename = $4),
         EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid) OR relkind = 'v' OR NOT has_table_privilege(c.oid, 'TRUNCATE')
-      FROM pg_class c WHERE oid = $1::regclass)",
-                                {sql_name_, std::string(source_slot), schema_, name_});
+      FROM pg_class c WHERE oid = $1::text::regclass)",
+                               {sql_name_, std::string(source_slot), schema_, name_});
   if (facts.flag(0, 0)) refuse_source_table(sql_name_);
   if (!config_.apply_truncates) return;
-  run_ddl(sql_, fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
+  enqueue_ddl(sql_, fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
   if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
 }
 

@@ -30,6 +30,8 @@ void check_fields(const std::vector<Field>& fields);
 // The target's spelling of a source column's type, or text if the target has no such type.
 [[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier,
                                        const std::string& base_type = {}, const std::string& base_modifier = {});
+// Queues the first read of resolve_type, in a transaction.
+void expect_type(Connection& sql, const std::string& native_type, const std::string& native_modifier);
 [[noreturn]] void refuse_source_table(std::string_view sql_name);
 [[nodiscard]] TypeKind kind_of(std::string_view output_function);
 
@@ -38,6 +40,8 @@ inline constexpr const char* kActiveStates = "('A', CASE current_setting('sessio
 
 // Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
 void run_ddl(Connection& sql, const std::string& statement);
+// The same for one statement in a transaction, through the connection's queue. The caller forgets the reads that it outdates.
+void enqueue_ddl(Connection& sql, const std::string& statement);
 
 [[nodiscard]] sql::PlanRules plan_rules(const SinkConfig& config);
 
@@ -46,6 +50,8 @@ class TargetTable final : public sql::PlannedTable {
  public:
   // An empty schema means the current one. The table need not exist.
   TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name);
+  // Queues the constructor's reads.
+  static void expect(Connection& sql, const std::string& sql_name);
 
   // Creates the table, or adds and widens its columns, if the configuration allows. Throws if a field still has no column.
   // Returns true if a column has another type, which outdates the prepared statements for the table.
@@ -81,6 +87,7 @@ class TargetTable final : public sql::PlannedTable {
   [[nodiscard]] bool needs_fitting() const { return needs_fitting_; }
 
  private:
+  void read_definition();
   [[nodiscard]] bool has_unique_index(const std::string& name_literals);
   void add_source_key(const RowChange& change);
   void create(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source);

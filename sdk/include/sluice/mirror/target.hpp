@@ -137,7 +137,8 @@ class Target {
     // A failure repeats the transaction without this option. A row that should be new may be inserted without a conflict clause, and
     // changes may be combined.
     bool optimistic = false;
-    bool atomic = false;  // readers must not see the change before the commit
+    bool atomic = false;      // readers must not see the change before the commit
+    bool may_repeat = false;  // restore_key will remove repeated rows, so these may be committed before the Store
   };
   // Writes or buffers one change. `change.schema` and `change.table` are those of `target`.
   virtual void write(const TargetName& target, RowChange& change, WriteOptions options) = 0;
@@ -181,9 +182,13 @@ class Target {
   virtual void review_types(const TargetName& /*target*/, std::vector<LostType>& lost) {
     std::erase_if(lost, [](const LostType& each) { return !each.column->details.labels.empty(); });
   }
+  // Calls of inspect follow for these tables, so the target may read them together.
+  virtual void expect_inspections(const std::vector<TargetName>& /*targets*/) {}
 };
 
 // The name of a target's staging table, in the target's schema.
 [[nodiscard]] std::string staging_table(const TargetName& target);
+// The Store's key for a source table that does not own its target. An owner's key is the target's label.
+[[nodiscard]] std::string separate_key(const TargetName& target, const cdc::TableInfo& info);
 
 }  // namespace sluice::mirror

@@ -269,6 +269,9 @@ bool Engine::has_targets_to_check() const {
 void Engine::check_targets(Backend backend) {
   const std::vector<std::string> keys = impl_->status.take_targets_to_check();
   backend.store.begin();
+  std::vector<TargetName> targets(keys.size());
+  std::ranges::transform(keys, targets.begin(), [&](const std::string& key) { return impl_->status.table(key).target; });
+  backend.target.expect_inspections(targets);
   for (const std::string& key : keys) {
     const TrackedTable& shown = impl_->status.table(key);
     const auto is_absent = [&](const TrackedTable& table) {

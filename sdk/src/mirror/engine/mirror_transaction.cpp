@@ -18,10 +18,6 @@ constexpr std::size_t kRetryBytes = 16U << 20U;
 
 constexpr std::int64_t kQueueBytesMax = std::int64_t{4} << 30U;
 
-std::string separate_key(const TargetName& target, const cdc::TableInfo& info) {
-  return fmt::format("{} from {}/{}/{}", target.label(), info.connector, info.origin, info.id);
-}
-
 std::string foreign_rows_text(const TargetName& target) {
   return fmt::format("its target {} has rows that this sink has not written", target.label());
 }

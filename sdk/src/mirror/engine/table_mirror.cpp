@@ -294,7 +294,8 @@ void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBloc
   address_to_target(table, first);
   ChangePosition last = *first.position;
   last.index = static_cast<std::int64_t>(index_of_row(*block.rows, block.rows->count - 1));
-  if (target_.write_block(table.target, first, *block.rows, {.staging = staging, .optimistic = true})) block.last_written = last;
+  const Target::WriteOptions options{.staging = staging, .optimistic = true, .may_repeat = table.key_deferred && !staging};
+  if (target_.write_block(table.target, first, *block.rows, options)) block.last_written = last;
 }
 
 bool TableMirror::merges(const TrackedTable& table) {

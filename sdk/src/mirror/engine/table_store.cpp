@@ -21,6 +21,10 @@ std::string staging_table(const TargetName& target) {
   return fmt::format("sluice_reload_{:016x}", cdc::Fingerprint().add(target.schema).add(target.table).value());
 }
 
+std::string separate_key(const TargetName& target, const cdc::TableInfo& info) {
+  return fmt::format("{} from {}/{}/{}", target.label(), info.connector, info.origin, info.id);
+}
+
 TrackedTable& TableStore::lock(const std::string& key) {
   if (const auto found = locked_.find(key); found != locked_.end()) return found->second;
   TrackedTable& table = locked_[key] = decode(key, store_.lock_table(key));
