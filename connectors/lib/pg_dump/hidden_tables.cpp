@@ -8,7 +8,7 @@
 namespace sluice::pg_dump {
 
 void hide_new_table(postgres::Connection& sql, const Context& context, const std::string& table) {
-  if (!sql.read("SELECT has_table_privilege(to_regclass('sluice_move'), 'SELECT')").flag(0, 0)) return;
+  if (!sql.read(kHasMoveRecords).flag(0, 0)) return;
   if (!MoveRecords(sql).read("sink").contains(std::string(context.connector_key()))) return;
   sql.query(fmt::format("ALTER TABLE {0} ENABLE ROW LEVEL SECURITY; CREATE POLICY sluice_move ON {0} USING (false)", table));
 }

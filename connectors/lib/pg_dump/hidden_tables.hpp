@@ -10,6 +10,9 @@
 
 namespace sluice::pg_dump {
 
+// The first read of hide_new_table.
+inline constexpr const char* kHasMoveRecords = "SELECT has_table_privilege(to_regclass('sluice_move'), 'SELECT')";
+
 // Does nothing unless the sink belongs to a move. Call it in the transaction that creates the table, whose name is quoted.
 void hide_new_table(postgres::Connection& sql, const Context& context, const std::string& table);
 

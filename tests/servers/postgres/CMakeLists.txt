@@ -57,6 +57,7 @@ sluice_mirror_test(random_migrations random_migrations.py default 13 18 ARGS --s
 sluice_mirror_test(reported_situations reported_situations_test.py Debian)
 sluice_mirror_test(schema_change schema_change_test.py Debian)
 sluice_mirror_test(set_apply set_apply_test.py Debian 13 18)
+sluice_mirror_test(sink_trips sink_trips_test.py Debian 13 18)
 sluice_mirror_test(snapshot snapshot_test.py Debian)
 sluice_mirror_test(snapshot_blocks snapshot_blocks_test.py Debian)
 sluice_mirror_test(snapshot_only snapshot_only_test.py Debian 13 18)

@@ -8,6 +8,9 @@
 namespace sluice::sql {
 namespace {
 
+constexpr std::size_t kSnapshotsPerTransaction = 128;
+constexpr std::size_t kUpcomingTablesMax = 1024;  // their definitions stay in memory
+
 std::optional<UpcomingTable> upcoming_table(std::string_view header, MirrorTarget& target, bool apply_truncates) {
   try {
     const cdc::TableInfo info = cdc::TableInfo::decode(header);
@@ -20,6 +23,16 @@ std::optional<UpcomingTable> upcoming_table(std::string_view header, MirrorTarge
 }
 
 }  // namespace
+
+std::uint32_t end_of_transaction(const Batch& batch, std::uint32_t begin, std::uint32_t end) {
+  std::size_t snapshots = 0;
+  for (std::uint32_t i = begin + 1; i < end; ++i) {
+    // Only the marker that begins a snapshot has a payload.
+    if (batch[i].is_tombstone() || header_or_empty(batch[i], cdc::kMarkerHeader).empty()) continue;
+    if (++snapshots >= kSnapshotsPerTransaction && batch[i].offset() != batch[i - 1].offset()) return i;
+  }
+  return end;
+}
 
 BatchTables::BatchTables(const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   for (std::uint32_t i = begin; i < end; ++i) {
@@ -58,6 +71,7 @@ std::vector<UpcomingTable> BatchTables::resolve(MirrorTarget& target, bool apply
     table->has_marker = header.has_marker;
     table->begins = header.begins;
     tables.push_back(*std::move(table));
+    if (tables.size() == kUpcomingTablesMax) break;
   }
   return tables;
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -11,6 +12,9 @@
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::sql {
+
+// The end of the records from `begin` that one transaction should take. Each new table needs several of the server's limited locks.
+[[nodiscard]] std::uint32_t end_of_transaction(const Batch& batch, std::uint32_t begin, std::uint32_t end);
 
 // Finds the tables of a batch from its headers alone. The batch must outlive it.
 class BatchTables {

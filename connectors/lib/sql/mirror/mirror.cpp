@@ -184,9 +184,13 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   order_notes_.forget(ordered_partition(batch.abi()));
   const std::string& queue = open_queues_.at(partition_name(batch));
-  store.expect(queue,
-               [&] { return BatchTables(batch, begin, end).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
-  auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, queue);
+  std::optional<Outcome> fault;
+  for (std::uint32_t next = begin; begin < end && !fault; begin = next) {
+    next = end_of_transaction(batch, begin, end);
+    store.expect(queue,
+                 [&] { return BatchTables(batch, begin, next).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
+    fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, next, queue);
+  }
   tracking_.marks.raise();
   share_publications(store);
   return fault;

@@ -137,7 +137,11 @@ SourceRow SourceRow::decode(const std::string& name, std::string_view text) {
 }
 
 Session::Rows SourceRow::list_all(Session& sql) {
-  return sql.query(fmt::format("SELECT target, state, connector FROM {} WHERE connector LIKE '%/debezium'", kTablesTable));
+  return sql.query(list_statement());
+}
+
+std::string SourceRow::list_statement() {
+  return fmt::format("SELECT target, state, connector FROM {} WHERE connector LIKE '%/debezium'", kTablesTable);
 }
 
 }  // namespace sluice::sql

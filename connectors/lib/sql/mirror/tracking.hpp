@@ -88,6 +88,7 @@ struct SourceRow {
   [[nodiscard]] static SourceRow decode(const std::string& name, std::string_view text);
   // The name, the text and the connector of the rows of all connectors.
   [[nodiscard]] static Session::Rows list_all(Session& sql);
+  [[nodiscard]] static std::string list_statement();
 };
 
 }  // namespace sluice::sql

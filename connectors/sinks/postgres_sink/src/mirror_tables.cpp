@@ -16,6 +16,7 @@
 #include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/postgres/table_case.hpp"
+#include "connectors/lib/sql/mirror/tracking.hpp"
 #include "cures.hpp"
 #include "enum_types.hpp"
 #include "kept_types.hpp"
@@ -105,6 +106,11 @@ std::vector<sql::Session::Rows> MirrorTables::read_ahead(const std::vector<std::
     sql_.expect(table_state_query(), {sql_name});
     if (!writer_.knows(schema, name)) TargetTable::expect(sql_, sql_name);
     if (upcoming.begins) expect_definition(sql_name);
+  }
+  if (std::ranges::any_of(tables, &sql::UpcomingTable::begins)) {
+    sql_.expect(sql::SourceRow::list_statement());
+    sql_.expect(kHasSuspendedTable);
+    sql_.expect(pg_dump::kHasMoveRecords);
   }
   sql_.settle();
   return std::move(*results);

@@ -68,6 +68,7 @@ constexpr const char* kFollowedKeys = R"(
         CROSS JOIN unnest((indkey::int2[])[0:indnkeyatts - 1]) n LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = n
       WHERE indrelid = (SELECT to_regclass($1)) AND indisunique AND indisvalid AND indpred IS NULL ORDER BY 1)";
 
+constexpr const char* kFindSchema = "SELECT to_regnamespace($1)";
 constexpr std::string_view kAddPrimaryKey = "ADD PRIMARY KEY";
 
 }  // namespace
@@ -91,6 +92,7 @@ std::string SchemaFollower::run() {
     if (!column.base_type.empty()) expect_type(sql_, column.base_type, column.base_modifier);
   }
   const bool exists = load();
+  if (!exists) sql_.expect(kFindSchema, {quote(change_.target.schema)});
   choose_names();
   if (!exists) {
     create();
@@ -227,7 +229,7 @@ void SchemaFollower::create() {
   // Workers that race to create a schema would get a unique violation.
   sql_.enqueue("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   const std::string schema = quote(change_.target.schema);
-  if (sql_.read("SELECT to_regnamespace($1)", {schema}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + schema);
+  if (sql_.read(kFindSchema, {schema}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + schema);
   sql_.enqueue(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", table_, columns));
   reload();
 }

@@ -47,6 +47,7 @@ sql::Session::Rows SinkSession::query(const std::string& statement) {
 
 void SinkSession::execute(const std::string& statement) {
   writer_.pause();
+  sql_.forget_reads(sql::SourceRow::list_statement());  // MirrorTables::read_ahead may have read it
   sql_.execute(statement);
 }
 

@@ -72,7 +72,7 @@ struct SuspendedObjects::Object {
 };
 
 bool has_suspended_table(Connection& sql) {
-  return sql.read("SELECT has_table_privilege(to_regclass($1), 'DELETE')", {std::string(sql::kSuspendedTable)}).flag(0, 0);
+  return sql.read(kHasSuspendedTable).flag(0, 0);
 }
 
 std::string foreign_key_head_sql(std::string_view table, std::string_view columns, std::string_view parent,

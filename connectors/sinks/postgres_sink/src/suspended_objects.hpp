@@ -39,6 +39,7 @@ class SuspendedObjects {
   const Context& context_;
 };
 
+inline constexpr const char* kHasSuspendedTable = "SELECT has_table_privilege(to_regclass('sluice_suspended'), 'DELETE')";
 // False also if the user may not use the table.
 [[nodiscard]] bool has_suspended_table(Connection& sql);
 // An expression for "FOREIGN KEY (a) REFERENCES t(b)". The arguments are expressions for the OIDs and the arrays of column numbers.

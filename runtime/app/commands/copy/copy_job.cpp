@@ -307,6 +307,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   }
   // The source can gain a table after the command has checked the destination.
   if (can_keep_rows()) out.sink.plugin_config["keep_existing_rows"] = !attempt.replaces;
+  if (source.is_database() && destination.kind == AddressKind::kPostgres) out.sink.plugin_config.emplace("jobs", options.jobs);
   // A foreign key fails the copy by itself if it rejects a row. The command validates the restored keys, and has no deadline for that.
   if (source.is_database() && destination.kind == AddressKind::kPostgres && !options.follow)
     out.sink.plugin_config["check_foreign_keys"] = false;
