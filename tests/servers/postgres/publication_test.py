@@ -13,9 +13,10 @@ def published(job):
 
 class Unpublishing(MirrorCase):
     def exclude_items(self, job):
-        job.source(LOSE_KEY)
-        job.capture["exclude_tables"] = ["items"]
-        job.reload()
+        """A running source could notice the lost key first, and would then report an unfinished snapshot."""
+        with job.down():
+            job.source(LOSE_KEY)
+            job.capture["exclude_tables"] = ["items"]
 
     def test_an_excluded_table_leaves_the_publication_once_no_other_slot_may_read_it(self):
         job = self.mirror(THREE_ITEMS)
