@@ -15,6 +15,7 @@ constexpr Duration kBacklogWait{2'000};
 constexpr Duration kGatherWait{100};
 constexpr Duration kSnapshotPollInterval{2};
 constexpr Duration kHurryInterval{20};
+constexpr Duration kHurryIntervalMax{500};
 constexpr Duration kSlotReleaseWait{5'000};
 constexpr Duration kStatusInterval{1'000};
 constexpr std::size_t kStreamShareMessages = 30'000;
@@ -234,10 +235,12 @@ std::uint64_t CaptureSession::awaited_lsn() const {
 
 void CaptureSession::hurry_stream() {
   if (context_.monotonic_ns() < next_hurry_ns_) return;
-  next_hurry_ns_ = deadline_after(context_, kHurryInterval);
+  const std::uint64_t needed = awaited_lsn();
+  // The server can take seconds to flush or decode its WAL.
+  hurry_interval_ = std::exchange(hurried_lsn_, needed) == needed ? std::min(kHurryIntervalMax, hurry_interval_ * 5 / 4) : kHurryInterval;
+  next_hurry_ns_ = deadline_after(context_, hurry_interval_);
   stream_->request_position();
   // The stream has only flushed WAL. An idle server flushes the rest after a commit, even an empty one.
-  const std::uint64_t needed = awaited_lsn();
   if (needed <= flushed_for_lsn_) return;
   flushed_for_lsn_ = needed;
   if (slot_.wal_end() >= needed) return;

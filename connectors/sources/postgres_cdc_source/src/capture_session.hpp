@@ -91,6 +91,8 @@ class CaptureSession {
   std::uint64_t checked_at_ns_ = 0;
   std::uint64_t next_idle_ns_ = 0;
   std::uint64_t next_hurry_ns_ = 0;
+  std::uint64_t hurried_lsn_ = 0;
+  Duration hurry_interval_{};
   std::uint64_t next_status_ns_ = 0;
   std::pair<std::uint64_t, std::uint64_t> shown_revisions_;
   std::map<Oid, std::int64_t> lags_ms_;
