@@ -112,19 +112,19 @@ bool is_value_error(const SqlError& error) {
 
 }  // namespace
 
-ComparedTable::ComparedTable(Connection& sql, Options options) : sql_(sql), options_(std::move(options)) {
-  sql_.set_up(Workload::kAction);
-  if (options_.schema.empty()) options_.schema = sql_.query("SELECT coalesce(current_schema(), 'public')").text(0, 0);
+ComparedTable::ComparedTable(BatchedReads& reads, Options options) : reads_(reads), options_(std::move(options)) {
+  reads_.set_up_once(Workload::kAction);
+  if (options_.schema.empty()) options_.schema = reads_.query("SELECT coalesce(current_schema(), 'public')").text(0, 0);
   if (options_.is_target) {
     options_.schema.resize(stored_name(options_.schema).size());
     options_.name.resize(stored_name(options_.name).size());
   }
-  const Rows table = sql_.query(R"(
+  const Rows table = reads_.query(R"(
       SELECT c.oid, relkind = 'r', has_table_privilege(c.oid, 'SELECT'), getdatabaseencoding() = 'UTF8',
         (SELECT coalesce(sum(greatest(reltuples, 0)), 0)::bigint FROM pg_class
          WHERE relkind = 'r' AND oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid))))
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p'))",
-                                {options_.schema, options_.name});
+                                  {options_.schema, options_.name});
   if (table.empty()) {
     compare::reject_request(fmt::format("the {} has no table {}", options_.is_target ? "target" : "source", name()));
   }
@@ -137,7 +137,7 @@ ComparedTable::ComparedTable(Connection& sql, Options options) : sql_(sql), opti
 }
 
 void ComparedTable::load_attributes() {
-  const Rows rows = sql_.query(kAttributesQuery, {oid_});
+  const Rows rows = reads_.query(kAttributesQuery, {oid_});
   for (int i = 0; i < rows.size(); ++i) {
     if (options_.columns && !options_.columns->contains(rows.text(i, 0))) continue;
     Attribute& added = attributes_.emplace_back(Attribute{.column = {.name = rows.text(i, 0), .type = rows.text(i, 1)},
@@ -192,7 +192,7 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
 }
 
 std::optional<compare::KeyIndex> ComparedTable::find_index(const std::vector<std::string>& key) {
-  const Rows rows = sql_.query(kIndexesQuery, {oid_});
+  const Rows rows = reads_.query(kIndexesQuery, {oid_});
   for (int first = 0, end = 0; first < rows.size(); first = end) {
     compare::KeyIndex index;
     bool usable = true;
@@ -263,7 +263,7 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
     const bool is_decoded = std::ranges::find(columns, name, &compare::Column::name)->form == Form::kBytes && is_string_type(type);
     key_parts_.push_back({static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()), type, is_decoded});
   }
-  sql_.set_up(Workload::kOrderedReads);
+  reads_.set_up_once(Workload::kOrderedReads);
 }
 
 std::string ComparedTable::bind_key(const compare::Key& key, Connection::Parameters& parameters) const {
@@ -278,28 +278,21 @@ std::string ComparedTable::bind_key(const compare::Key& key, Connection::Paramet
 }
 
 void ComparedTable::read(const std::string& inner_clauses, const std::string& outer_clauses, const Connection::Parameters& parameters,
-                         const compare::RowVisitor& visit) {
-  sql_.stream(
-      fmt::format("SELECT {} FROM (SELECT {} FROM {} t {}) r {}", outer_list_, inner_list_, own_rows_, inner_clauses, outer_clauses),
-      parameters);
+                         std::size_t expected_rows, const compare::RowVisitor& visit) {
+  const std::string statement =
+      fmt::format("SELECT {} FROM (SELECT {} FROM {} t {}) r {}", outer_list_, inner_list_, own_rows_, inner_clauses, outer_clauses);
   std::vector<std::optional<std::string_view>> values;
   std::vector<std::string> addresses(address_positions_.size());
-  while (true) {
-    const Rows row = sql_.next_result();
-    if (row.status() != PGRES_SINGLE_TUPLE) {
-      sql_.finish();  // the connection stays usable after an error
-      row.check();
-      return;
-    }
+  reads_.stream(statement, parameters, expected_rows, [&](const Rows& rows, int row) {
     values.clear();
-    for (int i = kLeadingFields; i < PQnfields(row.get()); ++i) {
-      values.push_back(row.is_null(0, i) ? std::nullopt : std::optional(row.view(0, i)));
+    for (int i = kLeadingFields; i < PQnfields(rows.get()); ++i) {
+      values.push_back(rows.is_null(row, i) ? std::nullopt : std::optional(rows.view(row, i)));
     }
     for (std::size_t i = 0; i < addresses.size(); ++i) {
       if (auto& value = values[address_positions_[i]]) value = addresses[i] = values::respell_address(*value);
     }
-    visit({.values = values, .version = row.number(0, 1), .filtered_out = !row.flag(0, 0)});
-  }
+    visit({.values = values, .version = rows.number(row, 1), .filtered_out = !rows.flag(row, 0)});
+  });
 }
 
 // The upper bound and the row filter apply after the limit. An index scan stops only at the first column of a row comparison, and a filter
@@ -310,24 +303,24 @@ void ComparedTable::read_in_key_order(const compare::Key& after, const compare::
   const std::string lower = after.empty() ? "" : fmt::format("WHERE ({}) > {}", inner_key_, bind_key(after, parameters));
   const std::string upper = through.empty() ? "" : fmt::format("WHERE ({}) <= {}", outer_key_, bind_key(through, parameters));
   read(fmt::format("{} ORDER BY {} LIMIT {}", lower, inner_key_, limit), fmt::format("{} ORDER BY {}", upper, outer_key_), parameters,
-       visit);
+       limit, visit);
 }
 
 // The cursor is a block number and the table's files. All partitions are read side by side.
 compare::Key ComparedTable::read_unordered(const compare::Key& cursor, std::size_t limit, const compare::RowVisitor& visit) {
   if (!has_system_columns_) {
-    read("", "", {}, visit);
+    read("", "", {}, SIZE_MAX, visit);
     return {};
   }
   const std::uint64_t first = cursor.empty() ? 0 : compare::integer_argument<std::uint32_t>(cursor.front(), "after");
-  const Rows blocks = sql_.query(kBlocksQuery, {oid_, std::to_string(first)});
+  const Rows blocks = reads_.query(kBlocksQuery, {oid_, std::to_string(first)});
   if (!cursor.empty() && cursor.back() != blocks.view(0, 2)) {
     compare::reject_request(fmt::format("table {} was truncated or rewritten during the comparison", name()));
   }
   if (blocks.number(0, 1) == 0) return {};
   const std::uint64_t step = std::max<std::uint64_t>(1, limit / kTypicalRowsPerBlock / blocks.number(0, 1));
   const std::uint64_t end = std::min(first + step, blocks.number(0, 0));
-  read("WHERE " + block_range(sql_, first, end), "", {}, visit);
+  read("WHERE " + block_range(sql_, first, end), "", {}, limit, visit);
   return {std::to_string(end), blocks.text(0, 2)};
 }
 
@@ -338,7 +331,7 @@ bool ComparedTable::find_rows(std::span<const compare::Key> keys, const compare:
   // libpq would cut such a value short.
   if (std::ranges::any_of(parameters, [](const std::string& value) { return value.find('\0') != std::string::npos; })) return false;
   try {
-    read(fmt::format("WHERE ({}) IN (VALUES {})", inner_key_, rows), "", parameters, visit);
+    read(fmt::format("WHERE ({}) IN (VALUES {})", inner_key_, rows), "", parameters, keys.size(), visit);
   } catch (const SqlError& error) {
     // The error may also come from a stored value or from the row filter.
     if (!is_value_error(error) || accepts_values(rows, parameters)) throw;

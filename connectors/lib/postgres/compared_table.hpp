@@ -7,7 +7,7 @@
 #include <vector>
 
 #include <sluice/compare/table.hpp>
-#include "connectors/lib/postgres/connection.hpp"
+#include "connectors/lib/postgres/batched_reads.hpp"
 
 namespace sluice::postgres {
 
@@ -24,7 +24,7 @@ class ComparedTable final : public compare::Table {
   };
 
   // Throws RecordError if there is no such table.
-  ComparedTable(Connection& sql, Options options);
+  ComparedTable(BatchedReads& reads, Options options);
 
   [[nodiscard]] std::string name() const override { return options_.schema + '.' + options_.name; }
   [[nodiscard]] std::uint64_t estimated_rows() const override { return estimated_rows_; }
@@ -60,13 +60,14 @@ class ComparedTable final : public compare::Table {
   // Returns a row constructor, and appends its values to `parameters`.
   [[nodiscard]] std::string bind_key(const compare::Key& key, Connection::Parameters& parameters) const;
   void read(const std::string& inner_clauses, const std::string& outer_clauses, const Connection::Parameters& parameters,
-            const compare::RowVisitor& visit);
+            std::size_t expected_rows, const compare::RowVisitor& visit);
   [[nodiscard]] bool accepts_values(const std::string& rows, const Connection::Parameters& parameters);
   // The sequences of the columns, without their positions.
   [[nodiscard]] std::vector<compare::Sequence> find_sequences();
   void read_position(compare::Sequence& sequence);
 
-  Connection& sql_;
+  BatchedReads& reads_;
+  Connection& sql_ = reads_.connection();
   Options options_;
   std::string oid_;
   std::string own_rows_;  // for a FROM clause

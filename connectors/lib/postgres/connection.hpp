@@ -159,7 +159,8 @@ class Connection {
   // Ends the implicit transaction of the queued commands. The later commands run even after an error.
   void enqueue_sync();
   // Waits for the queued commands. `drain` returns their first error, and `settle` throws it.
-  Rows drain();
+  // `on_row` gets each row as it arrives, and the receivers then get results without rows.
+  Rows drain(const Receiver& on_row = {});
   void settle() { drain().check(); }
   // Queues BEGIN.
   void begin();
@@ -209,7 +210,7 @@ class Connection {
   [[nodiscard]] bool shares_session(const ConnectionConfig& config);
   // Applies Workload::kCommon, and starts the watch.
   void start_session(const ConnectionConfig& config, const std::string& first_identity);
-  Rows receive(bool has_sync);
+  Rows receive(bool has_sync, const Receiver& on_row);
   // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
   void await_input(std::uint64_t& deadline);
 

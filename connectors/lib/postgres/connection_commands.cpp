@@ -52,7 +52,7 @@ void Connection::enqueue_sync() {
   if (!queue_.empty() && !std::exchange(queue_.back().has_sync, true)) require(PQpipelineSync(get()) == 1);
 }
 
-Rows Connection::drain() {
+Rows Connection::drain(const Receiver& on_row) {
   Rows error;
   if (queue_.empty()) return error;
   std::vector<Command> commands;
@@ -60,7 +60,7 @@ Rows Connection::drain() {
   if (!std::exchange(commands.back().has_sync, true)) require(PQpipelineSync(get()) == 1);
   flush();
   for (const Command& command : commands) {
-    const Rows result = receive(command.has_sync);
+    const Rows result = receive(command.has_sync, on_row);
     if (!error && result.status() == PGRES_FATAL_ERROR) error = result;
     if (command.receiver) command.receiver(result);
   }
@@ -70,13 +70,15 @@ Rows Connection::drain() {
 }
 
 // A null result follows each command's result. An implicit commit that fails adds its error before the synchronization point.
-Rows Connection::receive(bool has_sync) {
+Rows Connection::receive(bool has_sync, const Receiver& on_row) {
+  if (on_row) require(PQsetSingleRowMode(get()) == 1);
   Rows last;
   while (true) {
     Rows result = next_result();
     require(PQstatus(get()) != CONNECTION_BAD && (result || last));
     if (result ? result.status() == PGRES_PIPELINE_SYNC : !has_sync) return last;
     if (!result) continue;
+    if (result.status() == PGRES_SINGLE_TUPLE) on_row(result);
     // The server closes the connection after such an error.
     const char* const severity = PQresultErrorField(result.get(), PG_DIAG_SEVERITY_NONLOCALIZED);
     if (severity != nullptr && std::string_view(severity) != "ERROR") result.check();

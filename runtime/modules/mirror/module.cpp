@@ -74,6 +74,9 @@ void add_mirror_commands(CLI::App& app, CommandLine& line) {
                     "Let PostgreSQL check the new foreign keys at commit, as Django expects");
   cutover->add_flag("--skip-verify", plan.skip_verify, "Wait for the mirror, but do not compare the rows");
   for (CLI::App* command : {verify, cutover}) {
+    command->add_option("--jobs", mirror.jobs, "Connections to each database that compare tables at once")
+        ->capture_default_str()
+        ->check(CLI::Range(1, 16));
     command->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
         ->capture_default_str()
         ->check(CLI::Range(1, 86'400));

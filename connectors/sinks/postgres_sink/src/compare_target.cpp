@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
+
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/compared_table.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
@@ -117,12 +119,17 @@ std::string PostgresSink::act_detached(const Config& config, Context& context, c
   }
   const auto target_of = [&](const std::string& schema, const std::string& name) { return find_target(sql, config, schema, name); };
   if (request.name == cutover::kCutOver.name) return cut_over(sql, context, request, {config.offsets_table, target_of});
+  BatchedReads reads(sql);
+  std::map<std::pair<std::string, std::string>, cutover::TableName> targets;  // a batch opens each table several times
   const auto open = [&](const std::string& schema, const std::string& name) {
-    const cutover::TableName target = target_of(schema, name);
+    cutover::TableName& target = targets[{schema, name}];
+    if (target.name.empty()) target = target_of(schema, name);
     return std::make_unique<ComparedTable>(
-        sql, ComparedTable::Options{.schema = target.schema, .name = target.name, .is_target = true, .replaces_nul = config.replace_nul});
+        reads, ComparedTable::Options{.schema = target.schema, .name = target.name, .is_target = true, .replaces_nul = config.replace_nul});
   };
-  return compare::act_on_target(context, request, open, /*shared=*/!config.apply_truncates);
+  return reads.respond(context, request, [&](const ActionRequest& one) {
+    return compare::act_on_target(context, one, open, /*shared=*/!config.apply_truncates);
+  });
 }
 
 }  // namespace sluice::postgres

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <map>
 #include <set>
 
 #include <fmt/format.h>
@@ -14,19 +15,21 @@ namespace {
 
 constexpr int kColumnListsVersion = 150000;
 
-// The table's OID with each of its columns that the publication can send. Unlike pg_publication_tables, this locks no table.
-Rows published_columns(Connection& sql, const std::string& publication, const std::string& schema, const std::string& name) {
-  const bool recent = PQserverVersion(sql.get()) >= kColumnListsVersion;
-  return sql.query(
+// The table's OID with each of its columns that the publication can send, and whether it may have a row filter. Unlike
+// pg_publication_tables, this locks no table.
+Rows published_columns(BatchedReads& reads, const std::string& publication, const std::string& schema, const std::string& name) {
+  const bool recent = PQserverVersion(reads.connection().get()) >= kColumnListsVersion;
+  return reads.query(
       fmt::format(
           R"(
-      SELECT c.oid, attname
+      SELECT c.oid, attname, {}
       FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
         JOIN pg_publication p ON pubname = $1
       WHERE nspname = $2 AND relname = $3 AND c.oid >= 16384 AND (puballtables OR EXISTS (
         SELECT FROM pg_class level
         WHERE level.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))
           AND (EXISTS (SELECT FROM pg_publication_rel WHERE prpubid = p.oid AND prrelid = level.oid AND {}) OR {}))))",
+          recent ? "EXISTS (SELECT FROM pg_publication_rel WHERE prrelid = c.oid AND prqual IS NOT NULL)" : "false",
           recent ? "(prrelid <> c.oid OR prattrs IS NULL OR attnum = ANY (prattrs::int2[]))" : "true",
           recent ? "EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = level.relnamespace)" : "false"),
       {publication, schema, name});
@@ -35,7 +38,7 @@ Rows published_columns(Connection& sql, const std::string& publication, const st
 // The same for a source that needs no publication, or has yet to create it.
 Rows columns_before_publication(Connection& sql, const std::string& publication, const std::string& schema, const std::string& name) {
   return sql.query(R"(
-      SELECT c.oid, attname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
+      SELECT c.oid, attname, true FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
       WHERE nspname = $2 AND relname = $3 AND c.oid >= 16384 AND NOT EXISTS (SELECT FROM pg_publication WHERE pubname = $1))",
                    {publication, schema, name});
 }
@@ -109,9 +112,11 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   const TableSelection::Result described = request.name == cutover::kSchema.name
                                                ? selection.select(sql, CatalogListing(sql, config.publication), CdcState())
                                                : TableSelection::Result();
+  BatchedReads reads(sql);
+  std::map<Oid, std::string> filters;  // a batch opens each table several times
   const auto open = [&](const std::string& schema, const std::string& name) {
     if (!lists.selects_table(schema, name)) compare::reject_request(fmt::format("table {}.{} is not captured", schema, name));
-    Rows rows = published_columns(sql, config.publication, schema, name);
+    Rows rows = published_columns(reads, config.publication, schema, name);
     const bool may_lack_publication =
         config.snapshot_only || (request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}));
     if (rows.empty() && may_lack_publication) rows = columns_before_publication(sql, config.publication, schema, name);
@@ -126,13 +131,14 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     for (int i = 0; i < rows.size(); ++i) {
       if (selection.excluding(table, rows.view(i, 1)) == nullptr) captured.insert(rows.text(i, 1));
     }
-    return std::make_unique<ComparedTable>(
-        sql, ComparedTable::Options{
-                 .schema = schema, .name = name, .filter = row_filter(sql, config.publication, table.oid), .columns = captured});
+    std::string& filter = filters[table.oid];
+    if (filter.empty()) filter = rows.flag(0, 2) ? row_filter(sql, config.publication, table.oid) : "true";
+    return std::make_unique<ComparedTable>(reads,
+                                           ComparedTable::Options{.schema = schema, .name = name, .filter = filter, .columns = captured});
   };
   if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
   if (request.name == cutover::kSchema.name) return describe_schema(sql, request, open);
-  return compare::act_on_source(context, request, open);
+  return reads.respond(context, request, [&](const ActionRequest& one) { return compare::act_on_source(context, one, open); });
 }
 
 }  // namespace sluice::postgres

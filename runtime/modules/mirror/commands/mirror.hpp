@@ -17,6 +17,7 @@ struct MirrorOptions {
   bool repair = false;
   std::uint32_t timeout_seconds = 60;
   std::uint64_t rows_per_second = 0;  // read from each database; 0 = no limit
+  int jobs = 4;                       // tables or batches to compare at once; ignored with a limit
 };
 
 struct CutoverOptions {

@@ -91,6 +91,12 @@ MirrorProblem MirrorProblem::of(const Error& error) {
   return problem;
 }
 
+json::object MirroredTable::arguments(std::string_view member, const json::value& value) const {
+  json::object all = arguments();
+  all[member] = value;
+  return all;
+}
+
 std::string raw_field(const json::value& from, std::string_view name) {
   const json::string* text = value_field(from, name).if_string();
   return text == nullptr ? std::string() : std::string(text->data(), text->size());
@@ -354,6 +360,28 @@ Result<void> RemoteMirror::catch_up(std::span<const MirroredTable> tables) const
   SLUICE_CHECK(await(check));
   SLUICE_CHECK(await_source(/*with_migrations=*/false));
   return await_log(tables, Snapshots::kAwait);
+}
+
+Result<void> RemoteMirror::keep_streaming(Side side, std::vector<MirroredTable>& tables) const {
+  SLUICE_TRY(const auto shown, status(side));
+  std::map<std::string, std::string> states;
+  for (const json::value& row : array_field(shown, "tables")) states[raw_field(row, "name")] = raw_field(row, "state");
+  std::erase_if(tables, [&](const MirroredTable& table) {
+    const auto found = states.find(printable(table.label()));
+    return found == states.end() ? side == Side::kSource : found->second != "streaming";
+  });
+  return {};
+}
+
+Result<std::vector<MirroredTable>> RemoteMirror::catch_up_streaming(std::vector<MirroredTable> tables) const {
+  SLUICE_CHECK(keep_streaming(Side::kSource, tables));
+  if (tables.empty()) return tables;
+  SLUICE_CHECK(await_source(/*with_migrations=*/false));
+  SLUICE_TRY(const Offsets goal, log_end(tables));
+  SLUICE_CHECK(await_sink(goal));
+  SLUICE_CHECK(keep_streaming(Side::kTarget, tables));
+  SLUICE_CHECK(keep_streaming(Side::kSource, tables));
+  return tables;
 }
 
 }  // namespace sluice::app

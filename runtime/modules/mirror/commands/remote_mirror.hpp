@@ -40,6 +40,8 @@ struct MirroredTable {
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   // The arguments that name the table in an action.
   [[nodiscard]] boost::json::object arguments() const { return {{"schema", schema}, {"name", name}}; }
+  // The same with one more argument.
+  [[nodiscard]] boost::json::object arguments(std::string_view member, const boost::json::value& value) const;
 };
 
 // The member as it is, or an empty string. It is not safe for a terminal.
@@ -71,6 +73,8 @@ class RemoteMirror {
   [[nodiscard]] Result<void> catch_up(const MirroredTable& table, Snapshots snapshots) const;
   // The same for several tables. It awaits their snapshots, and a snapshot that a migration has made necessary.
   [[nodiscard]] Result<void> catch_up(std::span<const MirroredTable> tables) const;
+  // Waits for no snapshot, and returns the tables that have caught up and are streaming in both connectors.
+  [[nodiscard]] Result<std::vector<MirroredTable>> catch_up_streaming(std::vector<MirroredTable> tables) const;
   [[nodiscard]] Result<void> pause_until(std::chrono::steady_clock::time_point time) const;
   // Tells the daemon which tables were equal. Each has `name` and `age_ms`.
   [[nodiscard]] Result<void> record_equal(boost::json::array tables) const;
@@ -93,6 +97,7 @@ class RemoteMirror {
   [[nodiscard]] Result<boost::json::value> list_tables() const;
   [[nodiscard]] Result<void> await(const std::function<Check()>& check) const;
   [[nodiscard]] Check check_tables(mirror::Side side, std::span<const MirroredTable> tables, Snapshots snapshots) const;
+  [[nodiscard]] Result<void> keep_streaming(mirror::Side side, std::vector<MirroredTable>& tables) const;
   // `with_migrations` also waits until the source has compared its catalog.
   [[nodiscard]] Result<void> await_source(bool with_migrations) const;
   [[nodiscard]] Result<Offsets> log_end(std::span<const MirroredTable> tables) const;

@@ -80,29 +80,11 @@ void append_contents(const std::vector<std::vector<mirror::RowState>>& states, s
   }
 }
 
-// The source's description of the table, without the columns that its running instance excludes. A column that the instance neither
-// captures nor excludes, such as a generated one, is marked.
 Result<json::value> describe_captured(const RemoteMirror& mirror, MirroredTable table) {
   for (bool refreshed = false;; refreshed = true) {
-    json::object arguments = table.arguments();
-    arguments["key"] = json::value_from(table.key);
-    SLUICE_TRY(json::value described, mirror.act(Side::kSource, "compare_describe", arguments));
-    const json::array& all = array_field(described, "columns");
-    json::array wanted;
-    std::size_t captured = 0;
-    for (const json::value& column : all) {
-      const std::string name = raw_field(column, "name");
-      if (std::ranges::count(table.columns, name) > 0) {
-        ++captured;
-        wanted.push_back(column);
-      } else if (column.is_object() && table.excluded && std::ranges::count(*table.excluded, name) == 0) {
-        wanted.emplace_back(column).get_object()["captured"] = false;
-      }
-    }
-    if (captured == table.columns.size() && (refreshed || captured == all.size()) && described.is_object()) {
-      described.get_object()["columns"] = std::move(wanted);
-      return described;
-    }
+    SLUICE_TRY(json::value described, mirror.act(Side::kSource, "compare_describe", table.arguments("key", json::value_from(table.key))));
+    const CapturedColumns found = keep_captured_columns(table, described);
+    if (found == CapturedColumns::kAll || (refreshed && found == CapturedColumns::kSome)) return described;
     if (refreshed) return fail(Error(mirror::Errc::kNotReady, "its definition is changing").with("hint", "Verify it again."));
     SLUICE_TRY(table, mirror.refresh(table));
   }
@@ -110,11 +92,36 @@ Result<json::value> describe_captured(const RemoteMirror& mirror, MirroredTable 
 
 }  // namespace
 
+CapturedColumns keep_captured_columns(const MirroredTable& table, json::value& described) {
+  const json::array& all = array_field(described, "columns");
+  json::array wanted;
+  std::size_t captured = 0;
+  for (const json::value& column : all) {
+    const std::string name = raw_field(column, "name");
+    if (std::ranges::count(table.columns, name) > 0) {
+      ++captured;
+      wanted.push_back(column);
+    } else if (column.is_object() && table.excluded && std::ranges::count(*table.excluded, name) == 0) {
+      wanted.emplace_back(column).get_object()["captured"] = false;
+    }
+  }
+  if (captured != table.columns.size() || !described.is_object()) return CapturedColumns::kOutdated;
+  const CapturedColumns found = captured == all.size() ? CapturedColumns::kAll : CapturedColumns::kSome;
+  described.get_object()["columns"] = std::move(wanted);
+  return found;
+}
+
+Result<mirror::Page> parse_scan_response(const json::value& response) {
+  return parse_strictly("compare_scan", [&] { return parse_scan_page(response); });
+}
+
 Result<TablePlan> TablePlan::make(const RemoteMirror& mirror, const MirroredTable& table) {
   SLUICE_TRY(const auto source, describe_captured(mirror, table));
-  json::object arguments = table.arguments();
-  arguments["columns"] = array_field(source, "columns");
-  SLUICE_TRY(const auto target, mirror.act(Side::kTarget, "compare_describe", arguments));
+  SLUICE_TRY(const auto target, mirror.act(Side::kTarget, "compare_describe", table.arguments("columns", array_field(source, "columns"))));
+  return of(source, target);
+}
+
+TablePlan TablePlan::of(const json::value& source, const json::value& target) {
   TablePlan plan{.target = raw_field(target, "name"),
                  .columns = array_field(target, "columns"),
                  .skipped_columns = array_field(target, "skipped_columns"),
@@ -162,26 +169,20 @@ json::object named_key(const std::vector<std::string>& names, const mirror::Key&
   return named;
 }
 
-json::object RemoteTable::arguments() const {
-  json::object out = table_.arguments();
-  out["columns"] = plan_.columns;
-  return out;
-}
-
 Result<mirror::Page> RemoteTable::scan(Side side, const mirror::Scan& scan) {
   constexpr auto kOutputs = std::to_array<std::string_view>({"checksum", "cells", "rows"});
-  json::object request = arguments();
+  json::object request = table_.arguments("columns", plan_.columns);
   request["output"] = kOutputs.at(static_cast<std::size_t>(scan.output));
   request["after"] = key_values(scan.after);
   request["through"] = key_values(scan.through);
   request["ids"] = json::value_from(scan.ids);
   json::array& filters = request["filters"].emplace_array();
   for (const mirror::CellSet& cells : scan.filters) filters.emplace_back(filter_digits(cells));
-  if (pace_.rate() > 0) request["rows_max"] = pace_.rate();
+  request["rows_max"] = pace_.limit(scan.rows_max);
   SLUICE_CHECK(mirror_.pause_until(pace_.next_read(side)));
   const auto start = std::chrono::steady_clock::now();
   SLUICE_TRY(const auto response, mirror_.act(side, "compare_scan", request));
-  SLUICE_TRY(auto page, parse_strictly("compare_scan", [&] { return parse_scan_page(response); }));
+  SLUICE_TRY(auto page, parse_scan_response(response));
   if (!page.next.empty() && page.next == scan.after) return fail(http::Errc::kProtocol, "the scan of the table does not advance");
   pace_.count(side, start, page.scanned);
   show_scan(side, scan, page);
@@ -190,7 +191,9 @@ Result<mirror::Page> RemoteTable::scan(Side side, const mirror::Scan& scan) {
 
 void RemoteTable::show_scan(Side side, const mirror::Scan& scan, const mirror::Page& page) {
   const bool by_ranges = plan_.method == mirror::Method::kKeyRanges;
-  if (by_ranges && (side == Side::kTarget || counted_after_ == scan.after)) return;
+  if (by_ranges && side == Side::kTarget) return;
+  if (by_ranges && counted_after_ == scan.after) scanned_ -= last_scanned_;
+  last_scanned_ = page.scanned;
   counted_after_ = scan.after;
   scanned_ = (scan.after.empty() ? 0 : scanned_) + page.scanned;
   const char* const again = scan.filters.empty() && scan.ids.empty() ? "" : " again";
@@ -200,7 +203,7 @@ void RemoteTable::show_scan(Side side, const mirror::Scan& scan, const mirror::P
 }
 
 Result<RemoteTable::States> RemoteTable::read_states(Side side, std::span<const mirror::Key> keys, std::chrono::milliseconds window) const {
-  json::object request = arguments();
+  json::object request = table_.arguments("columns", plan_.columns);
   request["sample_ms"] = window.count();
   json::array& list = request["keys"].emplace_array();
   for (const mirror::Key& key : keys) list.push_back(key_values(key));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <chrono>
 #include <functional>
@@ -12,6 +13,16 @@
 #include "runtime/modules/mirror/compare/compare_table.hpp"
 
 namespace sluice::app {
+
+enum class CapturedColumns : std::uint8_t {
+  kAll,
+  kSome,      // the table has further columns
+  kOutdated,  // the table lacks a captured column
+};
+// Removes from the source's description the columns that its running instance excludes. A column that the instance neither captures nor
+// excludes, such as a generated one, is marked.
+[[nodiscard]] CapturedColumns keep_captured_columns(const MirroredTable& table, boost::json::value& described);
+[[nodiscard]] Result<mirror::Page> parse_scan_response(const boost::json::value& response);
 
 // What the two connectors have agreed to compare.
 struct TablePlan {
@@ -25,18 +36,21 @@ struct TablePlan {
   std::string unlogged_hint = {};  // how the source database can change without an event
 
   [[nodiscard]] static Result<TablePlan> make(const RemoteMirror& mirror, const MirroredTable& table);
+  // From the responses of the two connectors to compare_describe.
+  [[nodiscard]] static TablePlan of(const boost::json::value& source, const boost::json::value& target);
   // Changes with the target's name, the method or any column.
   [[nodiscard]] std::string digest() const;
 };
 
-// Limits the rows that scans read per second from each side. A rate of 0 means no limit.
+// Limits the rows that scans read per second from each side. A rate of 0 means no limit, and only then may threads share it.
 class ReadPace {
  public:
   using Time = std::chrono::steady_clock::time_point;
 
   explicit ReadPace(std::uint64_t rows_per_second) : rate_(rows_per_second) {}
 
-  [[nodiscard]] std::uint64_t rate() const { return rate_; }
+  // Reduces the rows of a request to those of one second.
+  [[nodiscard]] std::uint64_t limit(std::uint64_t rows) const { return rate_ == 0 ? rows : std::min(rows, rate_); }
   [[nodiscard]] Time next_read(mirror::Side side) const { return next_reads_.at(static_cast<std::size_t>(side)); }
   void count(mirror::Side side, Time start, std::uint64_t rows);
 
@@ -65,7 +79,6 @@ class RemoteTable final : public mirror::TablePair {
  private:
   using States = std::vector<std::vector<mirror::RowState>>;
 
-  [[nodiscard]] boost::json::object arguments() const;
   [[nodiscard]] Result<States> read_states(mirror::Side side, std::span<const mirror::Key> keys, std::chrono::milliseconds window) const;
   void show_scan(mirror::Side side, const mirror::Scan& scan, const mirror::Page& page);
 
@@ -75,6 +88,7 @@ class RemoteTable final : public mirror::TablePair {
   ReadPace& pace_;
   Progress progress_;
   std::uint64_t scanned_ = 0;                 // in the current pass
+  std::uint64_t last_scanned_ = 0;            // by its last page
   std::optional<mirror::Key> counted_after_;  // a chunk that differs is read twice
 };
 

@@ -21,6 +21,7 @@ struct TableReport {
   mirror::Comparison comparison = {};
   std::optional<MirrorProblem> problem = {};  // why the comparison failed
   Obstacle obstacle = Obstacle::kNotNow;      // the kind of `problem`
+  bool may_be_overload = false;               // fewer connections may avoid `problem`
 
   [[nodiscard]] bool differs() const;
   // "equal", "differs", "undecided" or "not_compared".

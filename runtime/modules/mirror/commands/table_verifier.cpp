@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "runtime/api/http/errc.hpp"
+#include "runtime/modules/mirror/commands/compare_workers.hpp"
 
 namespace sluice::app {
 
@@ -70,6 +71,7 @@ Result<TableReport> TableVerifier::compare(const Resume& resume) {
   } else if (const Result<void> compared = fill(report, resume); !compared) {
     if (compared.error().is(http::Errc::kNoDaemon)) return fail(compared.error());
     report.problem = MirrorProblem::of(compared.error());
+    report.may_be_overload = may_be_overload(compared.error());
   }
   return report;
 }

@@ -3,8 +3,11 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <map>
+#include <mutex>
+#include <span>
 #include <tuple>
 
 #include <fmt/format.h>
@@ -12,6 +15,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/modules/mirror/commands/small_tables.hpp"
 #include "runtime/modules/mirror/commands/survey.hpp"
 #include "runtime/modules/mirror/commands/table_verifier.hpp"
 
@@ -48,35 +52,45 @@ class VerifyProgress {
   std::chrono::steady_clock::time_point next_line_ = std::chrono::steady_clock::now() + kInterval;
 };
 
-// Verifies tables one after the other, and prints their results.
+// Compares tables on several threads, and prints their results in order. It repairs one table at a time.
 class VerifyRun {
  public:
   VerifyRun(const Console& console, const RemoteMirror& mirror, const MirrorOptions& options)
-      : console_(console), mirror_(mirror), repair_(options.repair), pace_(options.rows_per_second), progress_(console) {}
+      : console_(console),
+        mirror_(mirror),
+        repair_(options.repair),
+        pace_(options.rows_per_second),
+        workers_(options),
+        progress_(console) {}
   VerifyRun(const VerifyRun&) = delete;
   VerifyRun& operator=(const VerifyRun&) = delete;
   ~VerifyRun() { progress_.clear(); }
 
-  // Returns the table's entry of the JSON output. Fails only if the daemon is unreachable.
-  Result<json::object> run(const MirroredTable& table) {
-    const std::string name = table.label();
-    TableVerifier verifier(mirror_, table, pace_, [&](const std::string& step) { progress_.show(name, step); });
-    SLUICE_TRY(const TableReport first, verify(verifier, name));
-    if (!repair_ || first.problem || first.comparison.findings.empty()) return first.json();
-    json::object done{{"before", first.json()}};
-    const auto announce = [&](const std::string& step) { print(fmt::format("{}: {}\n", printable(name), step)); };
-    const Result<std::string_view> method = verifier.copy_again(first, TableVerifier::Copy::kKeysOrTable, announce);
-    if (!method) {
-      if (method.error().is(http::Errc::kNoDaemon)) return fail(method.error());
-      const MirrorProblem problem = MirrorProblem::of(method.error());
-      print(fmt::format("{}: not repaired: {}\n{}", printable(name), printable(problem.text), hint_line(problem)));
-      done["problem"] = json::object{{"text", problem.text}, {"hint", problem.hint}};
+  // Appends the tables' entries of the JSON output. Fails only if the daemon is unreachable.
+  Result<void> run(std::span<const MirroredTable> tables, json::array& entries) {
+    if (tables.size() > 1) progress_.show(fmt::format("{} tables", tables.size()), "comparing the small ones");
+    const auto start = std::chrono::steady_clock::now();
+    const auto equal = find_equal_small_tables(mirror_, tables, pace_, workers_);
+    std::vector<Compared> results(tables.size());
+    std::size_t printed = 0;
+    workers_.run(tables.size(), [&](std::size_t i, bool is_alone) {
+      const auto known = equal.find(tables[i].label());
+      Compared result = known == equal.end() ? compare(tables[i]) : Compared{known->second, start};
+      if (!is_alone && result.report && result.report->may_be_overload) return false;
+      const std::lock_guard lock(mutex_);
+      results[i] = std::move(result);
+      for (; printed < results.size() && results[printed].report && !needs_repair(*results[printed].report); ++printed)
+        show(results[printed], "");
+      return true;
+    });
+    for (std::size_t i = 0; i < tables.size(); ++i) {
+      if (!results[i].report) return fail(results[i].report.error());
+      const TableReport& report = *results[i].report;
+      if (i >= printed) show(results[i], "");
+      SLUICE_TRY(json::object entry, needs_repair(report) ? repair(tables[i], report) : report.json());
+      entries.emplace_back(std::move(entry));
     }
-    SLUICE_TRY(const TableReport last, method ? verify(verifier, name + " after the repair") : first);
-    done["copied"] = method ? json::value(*method) : json::value();
-    json::object out = last.json();
-    out["repair"] = std::move(done);
-    return out;
+    return {};
   }
 
   // A failure does not change the result of the command.
@@ -96,6 +110,11 @@ class VerifyRun {
   }
 
  private:
+  struct Compared {
+    Result<TableReport> report = fail(Errc::kInternal, "the table has no result");
+    std::chrono::steady_clock::time_point start = {};
+  };
+
   void print(const std::string& text) const {
     progress_.clear();
     if (console_.json()) return;
@@ -103,18 +122,55 @@ class VerifyRun {
     std::ignore = flush_output();  // the command checks it again at its end
   }
 
-  Result<TableReport> verify(TableVerifier& verifier, const std::string& heading) {
+  TableVerifier verifier_of(const MirroredTable& table) {
+    const auto show_step = [this, name = table.label()](const std::string& step) {
+      const std::lock_guard lock(mutex_);
+      progress_.show(name, step);
+    };
+    return {mirror_, table, pace_, show_step};
+  }
+
+  Compared compare(const MirroredTable& table) {
     const auto start = std::chrono::steady_clock::now();
-    SLUICE_TRY(TableReport report, verifier.compare());
-    if (report.result() == "equal") equal_.emplace_back(report.table, start);
-    print(report.text(heading));
-    return report;
+    return {verifier_of(table).compare(), start};
+  }
+
+  void show(const Compared& result, const char* suffix) {
+    const TableReport& report = *result.report;
+    if (report.result() == "equal") equal_.emplace_back(report.table, result.start);
+    print(report.text(report.table + suffix));
+  }
+
+  [[nodiscard]] bool needs_repair(const TableReport& report) const {
+    return repair_ && !report.problem && !report.comparison.findings.empty();
+  }
+
+  Result<json::object> repair(const MirroredTable& table, const TableReport& first) {
+    const std::string name = table.label();
+    json::object done{{"before", first.json()}};
+    const auto announce = [&](const std::string& step) { print(fmt::format("{}: {}\n", printable(name), step)); };
+    const Result<std::string_view> method = verifier_of(table).copy_again(first, TableVerifier::Copy::kKeysOrTable, announce);
+    if (!method) {
+      if (method.error().is(http::Errc::kNoDaemon)) return fail(method.error());
+      const MirrorProblem problem = MirrorProblem::of(method.error());
+      print(fmt::format("{}: not repaired: {}\n{}", printable(name), printable(problem.text), hint_line(problem)));
+      done["problem"] = json::object{{"text", problem.text}, {"hint", problem.hint}};
+    }
+    const Compared last = method ? compare(table) : Compared{.report = first};
+    if (!last.report) return fail(last.report.error());
+    if (method) show(last, " after the repair");
+    done["copied"] = method ? json::value(*method) : json::value();
+    json::object out = last.report->json();
+    out["repair"] = std::move(done);
+    return out;
   }
 
   const Console& console_;
   const RemoteMirror& mirror_;
   bool repair_;
   ReadPace pace_;
+  CompareWorkers workers_;
+  std::mutex mutex_;  // while the workers run, guards the output and the members below
   VerifyProgress progress_;
   std::vector<std::pair<std::string, std::chrono::steady_clock::time_point>> equal_;  // with the start of the comparison
 };
@@ -140,12 +196,10 @@ Result<Verification> verify_mirror(const Console& console, const RemoteMirror& m
   SLUICE_TRY(Survey survey, survey_source(mirror));
   VerifyRun run(console, mirror, options);
   json::array reports;
-  bool equal = true;
-  for (const MirroredTable& table : survey.tables) {
-    SLUICE_TRY(json::object report, run.run(table));
-    equal = equal && report["result"] == "equal";
-    reports.emplace_back(std::move(report));
+  for (std::size_t i = 0; i < survey.tables.size(); i += kTablesComparedTogether) {
+    SLUICE_CHECK(run.run(std::span(survey.tables).subspan(i, std::min(kTablesComparedTogether, survey.tables.size() - i)), reports));
   }
+  const bool equal = std::ranges::all_of(reports, [](const json::value& report) { return raw_field(report, "result") == "equal"; });
   if (!stale) {
     SLUICE_TRY(stale, find_stopped_replica(mirror));
   }

@@ -13,6 +13,7 @@ constexpr std::size_t kFilterLevels = 3;
 constexpr std::size_t kSuspectsMax = 2000;
 constexpr std::size_t kBatchesWithoutKey = 3;   // each costs several scans of the table
 constexpr std::size_t kChunksPerBookmark = 60;  // under load, each bookmark costs a recheck
+constexpr std::uint64_t kFirstChunkRows = 10'000;
 constexpr std::uint64_t kListedRowsMax = 30'000;
 // Below the first level, 32 bits of the id select a cell. More rows than this in one cell are duplicates, which are listed as one row.
 constexpr std::uint64_t kDistinctRowsPerCell = 16;
@@ -114,13 +115,16 @@ Result<void> compare_ranges(TablePair& pair, const Resumption& resumption, Suspe
   Key after = resumption.after;
   result.rows = resumption.rows;
   std::size_t chunks = 0;
+  // Each request costs a connection, so chunks grow while they are equal. Doubling bounds the rows that a difference makes it read again.
+  std::uint64_t chunk_rows = kFirstChunkRows;
   bool differs = false;  // under load, most chunks do, so after one of them the checksum is skipped
   do {
     Page chunk;
     if (!differs) {
-      SLUICE_TRY(chunk, pair.scan(Side::kSource, {.after = after}));
+      SLUICE_TRY(chunk, pair.scan(Side::kSource, {.after = after, .rows_max = chunk_rows}));
       SLUICE_TRY(const bool equal, target_range_has(pair, after, chunk));
       differs = !equal;
+      chunk_rows = equal ? std::min(2 * chunk_rows, kPageRowsMax) : kFirstChunkRows;
     }
     if (differs) {
       SLUICE_TRY(chunk, pair.scan(Side::kSource, {.output = Scan::Output::kRows, .after = after}));

@@ -59,14 +59,17 @@ struct Cell {
   Checksum checksum = {};
 };
 
+inline constexpr std::uint64_t kPageRowsMax = 500'000;
+
 struct Scan {
   enum class Output : std::uint8_t { kChecksum, kCells, kRows };
 
   Output output = Output::kChecksum;
-  Key after = {};                       // the previous page's `next`; empty starts at the beginning
-  Key through = {};                     // the last key to read; empty reads to the end
-  std::vector<CellSet> filters = {};    // filter N selects cells of level N; Output::kCells returns the first level without a filter
-  std::vector<std::uint64_t> ids = {};  // if not empty, only these rows are selected
+  Key after = {};                         // the previous page's `next`; empty starts at the beginning
+  Key through = {};                       // the last key to read; empty reads to the end
+  std::vector<CellSet> filters = {};      // filter N selects cells of level N; Output::kCells returns the first level without a filter
+  std::vector<std::uint64_t> ids = {};    // if not empty, only these rows are selected
+  std::uint64_t rows_max = kPageRowsMax;  // the connector may end the page earlier
 };
 
 struct Page {

@@ -13,6 +13,7 @@
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/json_fields.hpp"
+#include "runtime/modules/mirror/commands/small_tables.hpp"
 #include "runtime/modules/mirror/commands/survey.hpp"
 #include "runtime/modules/mirror/commands/table_verifier.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -95,7 +96,7 @@ void VerifySchedule::run(const std::stop_token& stop) {
 }
 
 Result<bool> VerifySchedule::sweep(const std::stop_token& stop) {
-  const MirrorOptions options{.source = source_.key, .sink = sink_.key, .tables = {}};
+  const MirrorOptions options{.source = source_.key, .sink = sink_.key, .tables = {}, .rows_per_second = sink_.verify.rows_per_second};
   SLUICE_TRY(const RemoteMirror mirror, RemoteMirror::open(remote_in_process(router_, stop), options, stop));
   SLUICE_TRY(const std::optional<StaleReplica> stale, await_replica(mirror));
   if (stale) {
@@ -103,14 +104,15 @@ Result<bool> VerifySchedule::sweep(const std::stop_token& stop) {
     return false;
   }
   SLUICE_TRY(Survey survey, survey_source(mirror));
-  SLUICE_TRY(const std::vector<MirroredTable> tables, due_tables(std::move(survey.tables)));
+  SLUICE_TRY(std::vector<MirroredTable> tables, due_tables(std::move(survey.tables)));
   bool finished = survey.problems.empty();
   if (finished) {
     clear_note("");
   } else {
     note("", plugin::Severity::kWarning, survey.problems.front());
   }
-  ReadPace pace(sink_.verify.rows_per_second);
+  ReadPace pace(options.rows_per_second);
+  SLUICE_TRY(tables, check_small_tables(mirror, std::move(tables), pace));
   for (const MirroredTable& table : tables) {
     TableVerifier verifier(mirror, table, pace, [](const std::string& /*step*/) {});
     SLUICE_TRY(const bool is_final, check_table(mirror, table, verifier));
@@ -152,6 +154,36 @@ Result<std::vector<MirroredTable>> VerifySchedule::due_tables(std::vector<Mirror
   return tables;
 }
 
+Result<std::vector<MirroredTable>> VerifySchedule::check_small_tables(const RemoteMirror& mirror, std::vector<MirroredTable> tables,
+                                                                      ReadPace& pace) {
+  VerifyHistory history = ledger_->history(source_.key);
+  std::vector<MirroredTable> unstarted = tables;
+  std::erase_if(unstarted, [&](const MirroredTable& table) { return !history.tables[table.label()].bookmark.plan.empty(); });
+  CompareWorkers workers(mirror.options());
+  for (std::size_t i = 0; i < unstarted.size(); i += kTablesComparedTogether) {
+    const auto group = std::span(unstarted).subspan(i, std::min(kTablesComparedTogether, unstarted.size() - i));
+    compare_started_ms_ = verify_clock_ms();
+    const auto equal = find_equal_small_tables(mirror, group, pace, workers);
+    std::vector<std::string> names(equal.size());
+    std::ranges::transform(equal, names.begin(), [](const auto& item) { return item.first; });
+    if (!names.empty()) SLUICE_CHECK(record_equal(mirror, names));
+    std::erase_if(tables, [&](const MirroredTable& table) { return equal.contains(table.label()); });
+    sync_ledger(/*now=*/false);
+  }
+  return tables;
+}
+
+Result<void> VerifySchedule::record_equal(const RemoteMirror& mirror, const std::vector<std::string>& tables) {
+  // A replica can stop during a long pass.
+  SLUICE_TRY(const std::optional<StaleReplica> stopped, find_stopped_replica(mirror));
+  if (stopped) return fail(mirror::Errc::kNotReady, stopped->problem.text);
+  for (const std::string& name : tables) {
+    clear_note(name);
+    SLUICE_CHECK(ledger_->record_equal(source_.key, name, compare_started_ms_));
+  }
+  return {};
+}
+
 Result<TableReport> VerifySchedule::compare(TableVerifier& verifier, const std::string& table) {
   compare_started_ms_ = verify_clock_ms();
   return verifier.compare([&](const TablePlan& plan) {
@@ -180,11 +212,7 @@ Result<bool> VerifySchedule::check_table(const RemoteMirror& mirror, const Mirro
   if (report.problem && report.obstacle == TableReport::Obstacle::kNotNow) return false;
   ledger_->edit(source_.key, [name](VerifyHistory& history) { history.tables[name].bookmark = {}; });
   if (report.result() == "equal") {
-    // A replica can stop during a long pass.
-    SLUICE_TRY(const std::optional<StaleReplica> stopped, find_stopped_replica(mirror));
-    if (stopped) return fail(mirror::Errc::kNotReady, stopped->problem.text);
-    clear_note(name);
-    SLUICE_CHECK(ledger_->record_equal(source_.key, name, compare_started_ms_));
+    SLUICE_CHECK(record_equal(mirror, {name}));
     return true;
   }
   // The extra rows of a shared target may belong to other tables.

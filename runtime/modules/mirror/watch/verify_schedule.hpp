@@ -16,6 +16,7 @@
 
 namespace sluice::app {
 
+class ReadPace;
 class RemoteMirror;
 class TableVerifier;
 struct MirroredTable;
@@ -47,6 +48,10 @@ class VerifySchedule {
   [[nodiscard]] Result<bool> classify(const TableReport& report, TableVerifier& verifier);
 
   [[nodiscard]] Result<std::vector<MirroredTable>> due_tables(std::vector<MirroredTable> tables);
+  // Records the small tables that are equal, and returns the other tables.
+  [[nodiscard]] Result<std::vector<MirroredTable>> check_small_tables(const RemoteMirror& mirror, std::vector<MirroredTable> tables,
+                                                                      ReadPace& pace);
+  [[nodiscard]] Result<void> record_equal(const RemoteMirror& mirror, const std::vector<std::string>& tables);
   [[nodiscard]] Result<TableReport> compare(TableVerifier& verifier, const std::string& table);
   [[nodiscard]] Result<void> handle_difference(const TableReport& report, TableVerifier& verifier);
   [[nodiscard]] bool has_transforms() const;

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/compare/batch.hpp>
 #include "reads.hpp"
 
 namespace sluice::compare {
@@ -135,6 +136,8 @@ std::unique_ptr<Table> open_requested(const OpenTable& open, JsonValue arguments
 }  // namespace
 
 std::string act_on_source(const Context& context, const ActionRequest& request, const OpenTable& open) {
+  if (is_batch(request))
+    return respond_to_batch(context, request, [&](const ActionRequest& one) { return act_on_source(context, one, open); });
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
   const auto table = open_requested(open, arguments);
@@ -144,6 +147,8 @@ std::string act_on_source(const Context& context, const ActionRequest& request, 
 }
 
 std::string act_on_target(const Context& context, const ActionRequest& request, const OpenTable& open, bool shared) {
+  if (is_batch(request))
+    return respond_to_batch(context, request, [&](const ActionRequest& one) { return act_on_target(context, one, open, shared); });
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
   const auto table = open_requested(open, arguments);

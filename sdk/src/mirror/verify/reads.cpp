@@ -192,7 +192,8 @@ std::string scan_page(Table& table, const Context& context, JsonValue arguments)
   Key cursor = key_size > 0 ? key_argument(arguments["after"], "after", key_size) : texts_argument(arguments["after"], "after");
   const Key through = key_argument(arguments["through"], "through", key_size);
   const JsonValue wanted = arguments["rows_max"];
-  const std::size_t own_rows = page.is_sparse() ? kSparsePageRows : kChunkRows;
+  const bool may_be_long = page.is_sparse() || (wanted.exists() && arguments["output"].text() == "checksum");
+  const std::size_t own_rows = may_be_long ? kSparsePageRows : kChunkRows;
   const std::size_t chunk_rows =
       wanted.exists() ? std::clamp<std::size_t>(integer_argument<std::size_t>(wanted.text(), "rows_max"), 1, own_rows) : own_rows;
   // A range was a whole chunk on the other side, and may have a few more rows here.
