@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include <sluice/system_ca.h>
+#include "connectors/lib/postgres/connection_string.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -82,13 +82,7 @@ sql::ServerSession describe_session(std::string_view connector, std::string_view
 }  // namespace
 
 void ConnectionConfig::validate_connection() const {
-  // libpq's own message would quote the string, which may hold a password.
-  PQconninfoOption* const options = PQconninfoParse(std::string(connection.reveal()).c_str(), nullptr);
-  if (options == nullptr) {
-    throw ConfigError("/connection", "not a valid libpq connection string",
-                      "Use postgresql://USER@HOST:5432/DATABASE or \"host=HOST dbname=DATABASE user=USER\".");
-  }
-  PQconninfoFree(options);
+  validate_connection_string(std::string(connection.reveal()));
 }
 
 void Rows::check() const {
@@ -187,10 +181,13 @@ bool Connection::connect(const ConnectionConfig& config, const Options& options)
   if (const TlsSettings& tls = config.tls; tls.enabled) {
     // libpq before version 16 cannot find the system's CAs.
     all.insert(all.end(), {{"sslmode", "verify-full"},
-                           {"sslrootcert", tls.ca_file.empty() ? sluice_system_ca_file() : tls.ca_file},
+                           {"sslrootcert", tls.ca_file.empty() ? system_ca_file() : tls.ca_file},
                            {"sslcert", tls.cert_file},
                            {"sslkey", tls.key_file},
                            {"sslpassword", std::string(tls.key_password.reveal())}});
+  } else {
+    const Options trusted = system_ca_options(std::string(config.connection.reveal()));
+    all.insert(all.end(), trusted.begin(), trusted.end());
   }
   all.insert(all.end(), options.begin(), options.end());
   std::vector<const char*> names(all.size() + 1);
