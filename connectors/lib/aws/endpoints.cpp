@@ -2,6 +2,7 @@
 #include "connectors/lib/aws/endpoints.hpp"
 
 #include <fmt/format.h>
+#include <strings.h>
 
 #include <cstdlib>
 
@@ -39,6 +40,24 @@ std::string resolve_region(const Settings& settings, const Environment& environm
                       "correct AWS_REGION, AWS_DEFAULT_REGION or the profile, or set aws.region");
   }
   return region;
+}
+
+std::string resolve_profile_url(const std::string& service, const Settings& settings, const Environment& environment) {
+  if (settings.provider != ProviderKind::kAuto || !settings.access_key_id.empty() || !settings.web_identity_token_file.empty()) return "";
+  try {
+    const ProfileFiles files(settings, environment);
+    const Profile profile = files.read(files.selected());
+    const bool is_named = !first_configured({settings.profile, settings.file, environment("AWS_PROFILE")}).empty();
+    const bool logs_in = environment("AWS_ACCESS_KEY_ID").empty() &&
+                         !first_configured({profile.get("aws_access_key_id"), profile.get("credential_process")}).empty();
+    const std::string ignores =
+        first_configured({environment("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"), profile.get("ignore_configured_endpoint_urls")});
+    if ((!is_named && !logs_in) || strcasecmp(ignores.c_str(), "true") == 0) return "";
+    return first_configured(
+        {files.read("services " + profile.get("services")).get(service + ".endpoint_url"), profile.get("endpoint_url")});
+  } catch (const CredentialError&) {
+    return "";  // the login reports the error, if it needs these files
+  }
 }
 
 std::string regional_url(std::string_view service, std::string_view region) {

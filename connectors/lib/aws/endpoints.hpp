@@ -17,6 +17,9 @@ using Environment = std::function<std::string(const char* name)>;
 
 // Returns `region`, AWS_REGION, AWS_DEFAULT_REGION, the profile's region or "". Throws ConfigError if that is not a region's name.
 [[nodiscard]] std::string resolve_region(const Settings& settings, const Environment& environment = process_environment);
+// Returns the profile's `endpoint_url` for the service, or "". A profile applies if it is named, or has the connector's credentials.
+[[nodiscard]] std::string resolve_profile_url(const std::string& service, const Settings& settings,
+                                              const Environment& environment = process_environment);
 // For example https://sts.eu-west-1.amazonaws.com.
 [[nodiscard]] std::string regional_url(std::string_view service, std::string_view region);
 [[nodiscard]] std::string resolve_sts_url(const Settings& settings, const std::string& region, const Environment& environment);

@@ -75,6 +75,7 @@ Profile parse_profile(std::string_view bytes, const std::string& profile) {
   lines.finish();
   Profile found;
   std::size_t block_indent = std::string::npos;  // of a line such as "s3 =", whose indented lines concern one service
+  std::string block_prefix;
   bool selected = false;
   while (const auto decoded = lines.next()) {
     const std::string line = trimmed(decoded->text);
@@ -86,7 +87,11 @@ Profile parse_profile(std::string_view bytes, const std::string& profile) {
       std::string name = trimmed(line.substr(0, equals));
       std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
       const std::size_t indent = decoded->text.find_first_not_of(" \t");
-      if (indent > block_indent && !name.starts_with("aws_")) continue;
+      if (indent > block_indent && !name.starts_with("aws_")) {
+        found.values[block_prefix + name] = profile_value(line.substr(equals + 1));
+        continue;
+      }
+      block_prefix = name + '.';
       const std::string value = trimmed(line.substr(equals + 1));
       block_indent = value.empty() ? indent : std::string::npos;
       found.values[name] = name == "credential_process" ? value : profile_value(line.substr(equals + 1));

@@ -13,7 +13,7 @@
 namespace sluice::aws {
 
 struct Profile {
-  std::map<std::string, std::string> values{};  // by lower-case name
+  std::map<std::string, std::string> values{};  // by lower-case name, such as "region" or "s3.endpoint_url"
 
   // Returns "" for a missing value.
   [[nodiscard]] std::string get(const std::string& name) const;

@@ -37,10 +37,20 @@ std::string content_md5(std::string_view body) {
   return base64_encode(std::string(digest.begin(), digest.end()));
 }
 
+// The bucket's region according to a response that refuses a request, or "". It becomes part of a host name, so it has no dots.
+std::string expected_region(const HttpResult& result) {
+  if (result.end != HttpEnd::kAnswered || (result.status / 100 != 3 && result.status != 400)) return "";
+  constexpr std::string_view kElement = "<Region>";
+  std::string region = result.header("x-amz-bucket-region");
+  if (const std::size_t at = result.body.find(kElement); region.empty() && at != std::string::npos)
+    region = result.body.substr(at, result.body.find('<', at + 1) - at).substr(kElement.size());
+  return region.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos ? region : "";
+}
+
 }  // namespace
 
 Client::Client(const ClientSettings& settings, Context& context)
-    : settings_(settings.with_region()),
+    : settings_(settings.resolved()),
       context_(context),
       address_(settings_.address()),
       credentials_(settings_.aws, settings.http_options(), context.stop(), {}, aws::TlsFiles::kForOtherServer),
@@ -54,8 +64,8 @@ aws::Credentials Client::credentials() {
   }
 }
 
-const HttpResult& Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers,
-                               std::string_view body) {
+const HttpResult& Client::perform(std::string_view method, const std::string& key, const Fields& query, Fields headers,
+                                  std::string_view body) {
   headers["host"] = address_.host;
   if (method == "PUT") {
     if (std::string digest = content_md5(body); !digest.empty()) headers["content-md5"] = std::move(digest);
@@ -72,7 +82,18 @@ const HttpResult& Client::send(std::string_view method, const std::string& key, 
   const HttpResult& result =
       http_.perform({.method = method, .url = url, .headers = views, .body = body, .deadline_ns = context_.deadline_ns()});
   context_.throw_if_cancelled();
+  return result;
+}
 
+const HttpResult& Client::send(std::string_view method, const std::string& key, const Fields& query, Fields headers,
+                               std::string_view body) {
+  const HttpResult* response = &perform(method, key, query, headers, body);
+  if (std::string region = expected_region(*response); !region.empty() && region != settings_.aws.region) {
+    settings_.aws.region = std::move(region);
+    address_ = settings_.address();
+    response = &perform(method, key, query, std::move(headers), body);
+  }
+  const HttpResult& result = *response;
   const std::string operation = fmt::format("{} s3://{}/{}", method, settings_.bucket, key);
   if (const auto failure = http_outcome(result, true)) {
     for (const char* code : {"<Code>ExpiredToken", "<Code>InvalidToken", "<Code>InvalidAccessKeyId", "<Code>TokenRefreshRequired"}) {

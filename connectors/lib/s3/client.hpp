@@ -60,8 +60,10 @@ class Client {
   // The response is valid until the next request.
   const HttpResult& send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
                          std::string_view body = {});
+  // Signs and sends one request, and does not check the response.
+  const HttpResult& perform(std::string_view method, const std::string& key, const Fields& query, Fields headers, std::string_view body);
 
-  const ClientSettings settings_;
+  ClientSettings settings_;  // the region follows the bucket
   Context& context_;
   BucketAddress address_;
   aws::CredentialProvider credentials_;

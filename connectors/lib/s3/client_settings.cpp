@@ -19,10 +19,17 @@ void ClientSettings::validate_client() const {
   }
 }
 
-ClientSettings ClientSettings::with_region() const {
+ClientSettings ClientSettings::resolved() const {
   ClientSettings settings = *this;
   settings.aws.region = aws::resolve_region(aws);
   if (settings.aws.region.empty()) settings.aws.region = kDefaultRegion;
+  if (!url.empty()) return settings;
+  settings.url = aws::resolve_profile_url("s3", aws);
+  try {
+    settings.validate_client();
+  } catch (const ConfigError& error) {
+    throw ConfigError("/aws/profile", "the profile's endpoint_url is not valid: " + error.outcome().text, error.outcome().hint);
+  }
   return settings;
 }
 

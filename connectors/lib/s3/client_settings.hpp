@@ -40,7 +40,8 @@ struct ClientSettings : HttpSettings {
   // Declares every key but `bucket`, which only the source requires.
   template <typename Config>
   static void bind_client(Binding<Config>& b) {
-    b.template optional<std::string>("url", &Config::url, "", "URL of an S3-compatible server, without a path. Empty means AWS.");
+    b.template optional<std::string>("url", &Config::url, "",
+                                     "URL of an S3-compatible server, without a path. Empty means the profile's `endpoint_url`, or AWS.");
     b.template optional<Addressing>(
         "addressing", &Config::addressing, Addressing::kAuto,
         "Whether the bucket goes in the URL's path or host. `auto` uses the path with a custom `url` or a dotted bucket name.");
@@ -55,8 +56,8 @@ struct ClientSettings : HttpSettings {
   }
   // Throws ConfigError. Does no I/O.
   void validate_client() const;
-  // A copy whose region is not empty. It may read the profile files.
-  [[nodiscard]] ClientSettings with_region() const;
+  // A copy with the profile's URL, if `url` is empty, and with a region. It may read the profile files.
+  [[nodiscard]] ClientSettings resolved() const;
   [[nodiscard]] BucketAddress address() const;
 };
 
