@@ -47,6 +47,7 @@ struct Options {
   std::string array_field = {};           // for kJsonValues: the member of each top-level object that holds the records
   bool allows_binary = false;             // binary content is split at LF bytes like text
   std::shared_ptr<const Plan> plan = {};  // decides the format, the layout and the columns of each input
+  bool has_line_setting = true;           // the user can change `lines.max_line_bytes`
 
   [[nodiscard]] bool detects() const { return format == FileFormat::kDetected || format == FileFormat::kAuto; }
   // Throws ConfigError, with pointers to the keys that both connectors use.

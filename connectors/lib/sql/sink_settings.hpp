@@ -78,7 +78,7 @@ struct SinkSettings {
         "With `follow_description`: whether to use `offsets_table`. Without that table, a crash can repeat records.");
     b.template optional<std::string>("offsets_valid_from", &C::offsets_valid_from, "",
                                      "Set by Connect's API: ignore the rows of `offsets_table` from before this time of the database.");
-    b.template optional<std::string>("load", &C::load_json, "", kLoadSettingDescription);
+    b.template optional<std::string>("load", &C::load_json, "", {.min = 0, .max = 1U << 24U}, kLoadSettingDescription);
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
   [[nodiscard]] bool may_add_column() const { return create_tables && create_scope != Creation::kTables; }

@@ -124,8 +124,9 @@ class PlannedDecoder final : public Decoder {
     if (values_ == nullptr) {
       if (!check_line(line)) return;
     } else if (line.cut || open_bytes() > options_.lines.max_line_bytes) {
-      throw ReadError(is_csv_ ? ReadError::Cause::kCsv : ReadError::Cause::kJson,
-                      fmt::format("line {}: the row is longer than max_line_bytes", lines_consumed_ + 1));
+      throw ReadError(
+          is_csv_ ? ReadError::Cause::kCsv : ReadError::Cause::kJson,
+          fmt::format("line {}: the row is longer than max_line_bytes ({})", lines_consumed_ + 1, options_.lines.max_line_bytes));
     }
     if (layout_ == nullptr) return read_top_line(line, consumer);
     try {

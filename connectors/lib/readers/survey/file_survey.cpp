@@ -133,7 +133,7 @@ class FilePass final : private Consumer {
     if (goes_by_content) kind = detect(".json");
     if (kind == Kind::kJson || kind == Kind::kAvro) return read_records(bytes, kind);
     InputLines& lines =
-        lines_.emplace(bytes, options_.lines, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
+        lines_.emplace(bytes, options_, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
     const std::string head = kind == Kind::kLines ? decode_text(bytes.head(), options_.lines.encoding) : "";
     const std::size_t start = head.find_first_not_of(" \t\r\n");
     if (kind == Kind::kLines &&
@@ -231,8 +231,9 @@ class FilePass final : private Consumer {
       if (index >= columns_.names.size() || columns_.names[index] != member.key()) index = columns_.index_of(member.key());
       columns_.surveys[index++].add(member, place_);
       if (index <= CsvParser::kFieldsMax) continue;
-      file_.is_tabular = false;
-      return;
+      throw Problem(place_.line, fmt::format("the rows have more than {} different field names, and each would be a column; "
+                                             "nest the varying fields in one object",
+                                             CsvParser::kFieldsMax));
     }
     columns_.width_min = std::min(columns_.width_min, width);
   }

@@ -3,9 +3,11 @@
 
 #include <cstring>
 
+#include <sluice/size.hpp>
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/detection.hpp"
+#include "connectors/lib/readers/reader.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::readers {
@@ -62,11 +64,12 @@ std::string_view InputBytes::next() {
   return std::exchange(has_given_head_, true) ? read() : head_;
 }
 
-InputLines::InputLines(InputBytes& bytes, const LineOptions& options, bool guesses_encoding, bool skips_long_lines)
+InputLines::InputLines(InputBytes& bytes, const Options& options, bool guesses_encoding, bool skips_long_lines)
     : bytes_(bytes),
-      decoder_(options),
+      options_(options),
+      decoder_(options.lines),
       bytes_fed_(bytes.head().size()),
-      guesses_encoding_(guesses_encoding && options.encoding == "auto"),
+      guesses_encoding_(guesses_encoding && options.lines.encoding == "auto"),
       skips_long_lines_(skips_long_lines) {
   decoder_.feed(bytes_.next());
 }
@@ -101,13 +104,15 @@ bool InputLines::read() {
       ++lines_read_;
       // The decoder has dropped more than a line end: the byte order mark of UTF-8.
       if (line->end_offset - std::exchange(line_end_, line->end_offset) > line->full_bytes + 2) has_utf8_ = true;
-      if (line->cut && !skips_long_lines_) throw Problem(lines_read_, "the line is longer than max_line_bytes");
+      if (line->cut && !skips_long_lines_) refuse_long_line(lines_read_);
       text = line->cut ? "" : line->text;
       crlf = line->crlf;
       is_valid = true;
       if (!is_ascii_line(text)) check_encoding();
       return true;
     }
+    // The margin is for a byte order mark, a carriage return and a part of a newline.
+    if (!skips_long_lines_ && decoder_.pending_bytes() > options_.lines.max_line_bytes + 16) refuse_long_line(lines_read_ + 1);
     has_ended_ = is_finishing_;
     if (has_ended_) break;
     const std::string_view chunk = bytes_.next();
@@ -119,6 +124,15 @@ bool InputLines::read() {
   }
   if (is_western_ && (has_utf8_ || (line_end_ < bytes_fed_ && !may_continue) || !western_.is_clear())) throw UnclearEncoding();
   return false;
+}
+
+void InputLines::refuse_long_line(std::uint64_t line) const {
+  constexpr Size kSettingMax = 64 * kMiB;
+  const Size limit{options_.lines.max_line_bytes};
+  if (!options_.has_line_setting || limit.bytes >= kSettingMax.bytes)
+    throw Problem(line, "the line is longer than the limit of " + format_size(limit));
+  const Choice raise{"the line is one row", {"max_line_bytes=" + format_size(kSettingMax)}};
+  throw Problem(line, "the line is longer than max_line_bytes (" + format_size(limit) + ")", {raise});
 }
 
 void InputLines::check_encoding() {

@@ -15,6 +15,8 @@
 
 namespace sluice::readers {
 
+struct Options;
+
 struct SurveyInput {
   std::string name = {};   // as a Reader gets it
   std::string shown = {};  // in messages
@@ -61,7 +63,7 @@ class InputLines {
  public:
   // With `guesses_encoding`, Windows-1252 is converted, and the functions throw UnclearEncoding. They throw Problem for a long line,
   // unless it is to be skipped.
-  InputLines(InputBytes& bytes, const LineOptions& options, bool guesses_encoding, bool skips_long_lines);
+  InputLines(InputBytes& bytes, const Options& options, bool guesses_encoding, bool skips_long_lines);
 
   // Reads ahead, before the first call of next().
   [[nodiscard]] const std::vector<SampleLine>& sample(std::size_t lines_min);
@@ -81,8 +83,10 @@ class InputLines {
  private:
   [[nodiscard]] bool read();
   void check_encoding();
+  [[noreturn]] void refuse_long_line(std::uint64_t line) const;
 
   InputBytes& bytes_;
+  const Options& options_;
   LineDecoder decoder_;
   std::vector<SampleLine> sample_;
   WesternText western_;

@@ -69,7 +69,8 @@ readers::Options SourceSettings::reader_options() const {
           .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
           .csv = csv,
           .array_field = array_field,
-          .allows_binary = format == ObjectFormat::kRaw};
+          .allows_binary = format == ObjectFormat::kRaw,
+          .has_line_setting = false};
 }
 
 Format SourceSettings::line_format() const {
