@@ -90,12 +90,24 @@ json::array config_literals(const std::vector<std::string>& texts) {
   return literals;
 }
 
+// A load takes --table literally, but the source reads SQL, where a name with a space needs quotes.
+std::string source_table_entry(const std::string& name, bool is_postgres) {
+  const char mark = is_postgres ? '"' : '`';
+  const bool has_keyword = is_postgres && (name.starts_with("only ") || name.starts_with("ONLY "));
+  if (!name.contains(' ') || has_keyword || name.find_first_of(std::string{mark, '*', '?'}) != std::string::npos) return name;
+  const std::size_t dot = name.find('.');
+  return dot == std::string::npos ? mark + name + mark
+                                  : fmt::format("{0}{1}{0}.{0}{2}{0}", mark, name.substr(0, dot), name.substr(dot + 1));
+}
+
 JobEnd database_source_end(const CopyJob& job) {
   const bool is_postgres = job.source.kind == AddressKind::kPostgres;
   JobEnd end{.plugin = is_postgres ? "postgres_cdc_source" : "mysql_cdc_source", .plugin_config = job.source.settings};
   json::object& settings = end.plugin_config;
-  settings["tables"] =
-      config_literals(job.options.tables.empty() ? std::vector<std::string>{is_postgres ? "*.*" : "*"} : job.options.tables);
+  std::vector<std::string> tables = job.options.tables;
+  for (std::string& table : tables) table = source_table_entry(table, is_postgres);
+  if (tables.empty()) tables.emplace_back(is_postgres ? "*.*" : "*");
+  settings["tables"] = config_literals(tables);
   if (job.options.follow) return end;
   settings["snapshot_only"] = true;
   for (const char* unused : {"slot", "publication", "failover_slot", "cascades"}) settings[unused] = nullptr;

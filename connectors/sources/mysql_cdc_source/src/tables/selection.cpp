@@ -32,6 +32,16 @@ debezium::RegexList included_tables(const Settings& settings, bool with_wildcard
   return {entries, "/debezium/table_include_list"};
 }
 
+// The dot in an entry may belong to the name of a table in the source's own database.
+cdc::NamePattern prefer_exact_name(Server& server, const std::string& database, cdc::NamePattern pattern) {
+  if (pattern.size() != 2 || pattern.has_wildcard()) return pattern;
+  const std::string name = pattern.part(0) + '.' + pattern.part(1);
+  mysql::Connection& sql = server.sql();
+  const auto found = sql.query("SELECT 1 FROM information_schema.tables WHERE table_schema = " + sql.literal(database) +
+                               " AND table_name = " + sql.literal(name));
+  return found.empty() ? pattern : pattern_of(mysql::quote_name(name));
+}
+
 }  // namespace
 
 Selection::Selection(const Settings& settings, Server& server)
@@ -41,6 +51,9 @@ Selection::Selection(const Settings& settings, Server& server)
       listed_names_(included_tables(settings, /*with_wildcard=*/false)),
       listed_patterns_(included_tables(settings, /*with_wildcard=*/true)) {
   for (const std::string& entry : settings.tables) tables_.push_back(pattern_of(server.fold(entry)));
+  if (settings.snapshot_only) {
+    for (cdc::NamePattern& pattern : tables_) pattern = prefer_exact_name(server, database_, std::move(pattern));
+  }
   for (const std::string& entry : settings.exclude_tables) excluded_tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(lower_case(entry)));
 }

@@ -32,6 +32,16 @@ bool matches_table(const cdc::NamePattern& pattern, const TableName& name) {
   return pattern.matches({name.schema, name.name}) && (pattern.size() > 1 || name.schema == "public");
 }
 
+// Quotes an entry that is a table's exact name, so that its capitals count.
+std::string prefer_exact_name(const CatalogListing& listing, const std::string& entry) {
+  if (sql::lower_case(entry) == entry) return entry;
+  for (const auto& [oid, table] : listing.tables) {
+    const bool is_exact = table.name.name == entry ? table.in_search_path : table.name.label() == entry;
+    if (is_exact && is_table(table)) return quote(table.name.schema) + '.' + quote(table.name.name);
+  }
+  return entry;
+}
+
 void select_heirs(const CatalogListing& listing, const ListedTable& table, std::map<Oid, std::string>& selected) {
   if (table.kind != 'r') return;
   for (const Oid child : table.children) {
@@ -196,7 +206,9 @@ void TableSelection::select_entry(Connection& sql, const CatalogListing& listing
     return;
   }
   const bool only = strncasecmp(entry.c_str(), kOnlyKeyword.data(), kOnlyKeyword.size()) == 0;
-  auto found = listing.tables.find(find_named_table(sql, listing, entry.substr(only ? kOnlyKeyword.size() : 0)));
+  std::string text = entry.substr(only ? kOnlyKeyword.size() : 0);
+  if (config_.snapshot_only) text = prefer_exact_name(listing, text);
+  auto found = listing.tables.find(find_named_table(sql, listing, text));
   if (found == listing.tables.end()) {
     Problem& problem = result.unmatched[entry] = {"postgres.no_table", fmt::format("table {} does not exist", entry),
                                                   "Check `tables`. Names with capitals need double quotes, as in SQL."};
