@@ -98,21 +98,35 @@ bool is_derived_from(std::string_view original, std::optional<std::string_view> 
 }
 
 // MySQL caches AUTO_INCREMENT in information_schema. MariaDB skips the comment.
+constexpr const char* kComparisonSettings = "SET lock_wait_timeout = 10 /*!80003 , information_schema_stats_expiry = 0 */";
+
 Connection& with_fresh_statistics(Connection& sql) {
-  sql.query("SET lock_wait_timeout = 10 /*!80003 , information_schema_stats_expiry = 0 */");
+  sql.query(kComparisonSettings);
   return sql;
+}
+
+std::string row_estimate_query(const Connection& sql, const std::string& name) {
+  return "SELECT COALESCE(MAX(table_rows), 0) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
+         sql.literal(name);
 }
 
 }  // namespace
 
-ComparedTable::ComparedTable(Connection& sql, std::string name, ColumnFilter hides)
-    : sql_(with_fresh_statistics(sql)), name_(std::move(name)), hides_(std::move(hides)), table_(sql, name_, mysql::Table::Use::kRead) {}
+ComparedTable::ComparedTable(BatchedReads& reads, const std::string& database, std::string name, ColumnFilter hides)
+    : reads_(reads),
+      sql_(with_fresh_statistics(reads.enter(database))),
+      name_(std::move(name)),
+      hides_(std::move(hides)),
+      table_(sql_, name_, mysql::Table::Use::kRead) {}
+
+Statements ComparedTable::queries(const Connection& sql, const std::string& name) {
+  Statements asked = mysql::Table::queries(sql, name, mysql::Table::Use::kRead);
+  asked.insert(asked.begin(), {kComparisonSettings, row_estimate_query(sql, name)});
+  return asked;
+}
 
 std::uint64_t ComparedTable::estimated_rows() const {
-  const auto rows =
-      sql_.query("SELECT COALESCE(MAX(table_rows), 0) FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
-                 sql_.literal(name_));
-  return std::stoull(rows.at(0).at(0));
+  return std::stoull(sql_.query(row_estimate_query(sql_, name_)).at(0).at(0));
 }
 
 std::vector<compare::Column> ComparedTable::columns() const {
@@ -255,10 +269,14 @@ std::string ComparedTable::bound_condition(const compare::Key& bound, std::strin
   return '(' + alternatives + ')';
 }
 
+std::string ComparedTable::statement(const std::string& clauses) const {
+  return fmt::format("SELECT {} FROM {} {}", select_list_, table_.quoted(), clauses);
+}
+
 void ComparedTable::read(const std::string& clauses, const compare::RowVisitor& visit) {
   std::vector<std::string> floats(float_positions_.size());
   std::vector<std::string> spellings(notations_.size());
-  sql_.stream(fmt::format("SELECT {} FROM {} {}", select_list_, table_.quoted(), clauses), [&](Connection::Values row) {
+  sql_.stream(statement(clauses), [&](Connection::Values row) {
     const Connection::Values values = row.subspan(1, row.size() - 1 - replaceable_.size());
     for (std::size_t i = 0; i < floats.size(); ++i) {
       std::optional<std::string_view>& value = values[float_positions_[i]];
@@ -283,9 +301,11 @@ void ComparedTable::read_in_key_order(const compare::Key& after, const compare::
                                       const compare::RowVisitor& visit) {
   std::string order;
   for (const KeyPart& part : key_parts_) sql::append_item(order, part.target->column.quoted);
-  read(fmt::format("WHERE {} AND {} ORDER BY {} LIMIT {}", bound_condition(after, ">", ">"), bound_condition(through, "<", "<="), order,
-                   limit),
-       visit);
+  const std::string clauses = fmt::format("WHERE {} AND {} ORDER BY {} LIMIT {}", bound_condition(after, ">", ">"),
+                                          bound_condition(through, "<", "<="), order, limit);
+  // A table that needs a second statement would discard the results of the tables after it.
+  if (reads_.may_postpone() && after.empty() && estimated_rows() < limit) reads_.postpone(statement(clauses));
+  read(clauses, visit);
 }
 
 compare::Key ComparedTable::read_unordered(const compare::Key& /*cursor*/, std::size_t /*limit*/, const compare::RowVisitor& visit) {

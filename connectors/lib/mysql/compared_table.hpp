@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <sluice/compare/table.hpp>
+#include "connectors/lib/mysql/batched_reads.hpp"
 #include "connectors/lib/mysql/table.hpp"
 
 namespace sluice::mysql {
@@ -15,8 +16,10 @@ class ComparedTable final : public compare::Table {
  public:
   using ColumnFilter = std::function<bool(const std::string& name)>;
 
-  // The table is in the current database of `sql`.
-  ComparedTable(Connection& sql, std::string name, ColumnFilter hides = {});
+  // An empty `database` is the connection's own.
+  ComparedTable(BatchedReads& reads, const std::string& database, std::string name, ColumnFilter hides = {});
+  // What a comparison asks the server before it reads rows.
+  [[nodiscard]] static Statements queries(const Connection& sql, const std::string& name);
 
   [[nodiscard]] std::string name() const override { return name_; }
   [[nodiscard]] std::uint64_t estimated_rows() const override;
@@ -55,8 +58,10 @@ class ComparedTable final : public compare::Table {
   [[nodiscard]] std::optional<std::string> literal_of(const KeyPart& part, const compare::Key& key) const;
   // Compares the key with `bound` in index order. `strict` is the operator for each column but the last.
   [[nodiscard]] std::string bound_condition(const compare::Key& bound, std::string_view strict, std::string_view last) const;
+  [[nodiscard]] std::string statement(const std::string& clauses) const;
   void read(const std::string& clauses, const compare::RowVisitor& visit);
 
+  BatchedReads& reads_;
   Connection& sql_;
   std::string name_;
   ColumnFilter hides_;

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libpq libmariadb libcrypto libzstd pugixml)
+sluice_python_test(Copy.addresses addresses_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)

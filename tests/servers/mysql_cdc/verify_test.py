@@ -2,9 +2,10 @@
 """`sluice mirror verify` and its schedule find what the binary log and the connector's own lists do not show."""
 import json
 
-from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, shared_mysql
+from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, CaptureJob, shared_mysql
 from tests.servers.postgres.verify_schedule_test import EVERY_SECOND, found_equal_again
 from tests.support.command_line import main
+from tests.support.faulty_proxy import FaultyProxy
 from tests.support.mysql_server import PASSWORD, MysqlServer
 
 
@@ -35,6 +36,22 @@ class Verify(CaptureCase):
         job.reload()
         job.converges("items")
         job.no_complaints()
+
+    def test_round_trips_follow_batches(self):
+        proxy = self.enterContext(FaultyProxy(round_trip_ms=2, chunk_bytes=1 << 18))
+        job = self.enterContext(CaptureJob(whole_transactions=True, target_server=shared_mysql()))
+        names = [f"t{n}" for n in range(30)]
+        job.source("".join(f"CREATE TABLE {name} (id INT PRIMARY KEY, v TEXT); INSERT INTO {name} VALUES (1, '{name}');" for name in names))
+        job.capture["idle_interval"] = "10s"
+        job.capture["port"] = job.sink["port"] = proxy.route(shared_mysql().port)
+        job.start().wait(lambda: all(job.state(job.sink_key, name) == "streaming" for name in names), "the tables to arrive")
+        proxy.trips, before = 0, len(proxy.links)
+        self.assertEqual(results(verify(job)), dict.fromkeys(names, "equal"))
+        print(f"{proxy.trips} round trips on {len(proxy.links) - before} connections")
+        self.assertLessEqual(len(proxy.links) - before, 12)
+        self.assertLessEqual(proxy.trips, 250)
+        job.target("UPDATE t1 SET v = 't2'; ALTER TABLE t3 DROP v")
+        self.assertEqual(results(verify(job)), dict.fromkeys(names, "equal") | {"t1": "differs", "t3": "not_compared"})
 
     def test_grants_that_hide_tables_or_columns(self):
         job = self.job(THREE_ITEMS + "CREATE TABLE hidden (id INT PRIMARY KEY)", exclude_columns=["items.v"])

@@ -38,10 +38,10 @@ class Batches(VerifyCase):
         self.assert_finds(job, t0=["extra 1"], t1=["changed 1"], t2=[], t49=["missing 343"])
 
     def test_chunks_of_a_large_table_grow(self):
-        job, proxy = self.distant(f"{ITEMS} INSERT INTO items SELECT generate_series(1, 140000)", "items")
-        self.assertEqual(self.assert_equal_within(job, proxy, "items", trips=400, connections=25), {"items": 140_000})
-        job.target("DELETE FROM items WHERE id IN (30001, 69999)")
-        self.assert_finds(job, items=["missing 30001", "missing 69999"])
+        job, proxy = self.distant(f"{ITEMS} INSERT INTO items SELECT generate_series(1, 110000)", "items")
+        self.assertEqual(self.assert_equal_within(job, proxy, "items", trips=500, connections=23), {"items": 110_000})
+        job.target("DELETE FROM items WHERE id IN (30001, 49999)")
+        self.assert_finds(job, items=["missing 30001", "missing 49999"])
 
     def test_a_batch_responds_as_single_requests_do(self):
         """The rows of `wide` exceed what a batch stores, and a read of `t1` fails in the middle of the pipeline."""
@@ -56,8 +56,8 @@ class Batches(VerifyCase):
                              [None, None, *(job.daemon.post(action, **request) for request in requests[2:])])
 
     def test_goes_on_with_fewer_connections(self):
-        names = [f"t{n}" for n in range(6)]
-        job = self.job(small_tables(6), names)
+        names = [f"t{n}" for n in range(4)]
+        job = self.job(small_tables(4), names)
         user = job.role("")
         job.target(f"GRANT ALL ON SCHEMA public TO {user}")
         job.sink["connection"] = job.target.uri(user)

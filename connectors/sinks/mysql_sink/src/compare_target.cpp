@@ -63,10 +63,16 @@ std::string MysqlSink::act_detached(const Config& config, Context& context, cons
     return cutover::TableName{"", names.target_name(schema, config.table.empty() ? name : config.table)};
   };
   if (request.name == cutover::kCutOver.name) return mysql::cut_over(sql, context, request, {config.offsets_table, target_of});
+  mysql::BatchedReads reads(sql);
   const auto open = [&](const std::string& schema, const std::string& name) {
-    return std::make_unique<mysql::ComparedTable>(sql, names.target_name(schema, config.table.empty() ? name : config.table));
+    return std::make_unique<mysql::ComparedTable>(reads, /*database=*/"", target_of(schema, name).name);
   };
-  return compare::act_on_target(context, request, open, /*shared=*/!config.apply_truncates);
+  const auto foresee = [&](const std::string& schema, const std::string& name) {
+    return mysql::BatchedReads::Upcoming{.queries = mysql::ComparedTable::queries(sql, target_of(schema, name).name)};
+  };
+  return reads.respond(context, request, foresee, [&](const ActionRequest& one) {
+    return compare::act_on_target(context, one, open, /*shared=*/!config.apply_truncates);
+  });
 }
 
 }  // namespace sluice::mysql_sink

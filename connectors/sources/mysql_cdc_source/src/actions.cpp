@@ -91,6 +91,10 @@ Columns captured_columns(Server& server, const Selection& selection, const Table
       {.hint = "Try again when the connector is running and has caught up."});
 }
 
+std::string all_columns_query(const TableName& name) {
+  return fmt::format("SELECT * FROM {} LIMIT 0", name.sql());
+}
+
 }  // namespace
 
 std::string run_action(const ActionRequest& request, Session& session, const cdc::StatusBoard& board) {
@@ -115,6 +119,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   if (!is_catalog && traces_exclusions && !stored.exists()) return R"({"needs":"source_state"})";
   if (!is_catalog) debezium::refuse_filtered_comparison(settings.debezium, kActionDialect.code);
   Server server(settings, context);
+  mysql::BatchedReads reads(server.sql());
   const Selection selection(settings, server);
   if (is_catalog) return check_source_catalog(settings, server, selection, arguments["tables"].as_bool().value_or(true));
   const auto open = [&](const std::string& schema, const std::string& table) {
@@ -125,24 +130,28 @@ std::string run_comparison(const Settings& settings, const Context& context, con
       if (known && selection.withholds(*known))
         compare::reject_request(fmt::format("table {} was renamed from an excluded table", name.sql()));
     }
-    server.sql().query("USE " + quote_name(name.database));
     mysql::ComparedTable::ColumnFilter hides;
     if (!settings.exclude_columns.empty()) {
       Columns captured = traces_exclusions ? captured_columns(server, selection, name, stored.text())
                                            : Layout::of({.name = name}, describe(server, name).columns, selection).columns;
       hides = [columns = std::move(captured)](const std::string& column) { return find_column(columns, column) == nullptr; };
     }
-    auto opened = std::make_unique<mysql::ComparedTable>(server.sql(), name.table, std::move(hides));
+    auto opened = std::make_unique<mysql::ComparedTable>(reads, name.database, name.table, std::move(hides));
     // The catalog hides the columns that lack a grant, but this statement fails.
-    if (request.name == compare::kDescribe.name && settings.exclude_columns.empty())
-      server.sql().query(fmt::format("SELECT * FROM {} LIMIT 0", name.sql()));
+    if (request.name == compare::kDescribe.name && settings.exclude_columns.empty()) server.sql().query(all_columns_query(name));
     // The client library would read an abandoned result to its end.
     if (request.name == cdc::kSampleRows.name) server.sql().query(fmt::format("SET SESSION sql_select_limit = {}", cdc::kSampleRowsMax));
     return opened;
   };
   if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
   if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), context, request, open, selection.database());
-  return compare::act_on_source(context, request, open);
+  const auto foresee = [&](const std::string& schema, const std::string& table) {
+    const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
+    mysql::BatchedReads::Upcoming upcoming{name.database, mysql::ComparedTable::queries(server.sql(), name.table)};
+    if (settings.exclude_columns.empty()) upcoming.queries.push_back(all_columns_query(name));
+    return upcoming;
+  };
+  return reads.respond(context, request, foresee, [&](const ActionRequest& one) { return compare::act_on_source(context, one, open); });
 }
 
 }  // namespace sluice::mysql_cdc
