@@ -47,7 +47,7 @@ class PythonScaffold(unittest.TestCase):
         *steps, api, daemon = created["commands"]
         outputs = [self.run_command("sh", "-c", step) for step in steps]
         self.assertRegex(outputs[-1], r"= 1\d passed in")
-        self.assertIn("0 error(s)", self.run_command(self.sluice, "check", f"{name}/example/demo.toml"))
+        self.assertIn("0 error(s), 0 warning(s)", self.run_command(self.sluice, "check", f"{name}/example/demo.toml"))
         return self.start(api, "api.log"), self.start(daemon, "daemon.log")
 
     def test_source_passes_its_tests_and_reads_the_api(self):

@@ -98,7 +98,8 @@ Result<void> copy_folder(const fs::path& from, const fs::path& to, const Scaffol
       continue;
     }
     SLUICE_TRY(std::string text, files::read(entries->path()));
-    SLUICE_CHECK(files::write_atomically(target, renamed(std::move(text), scaffold)));
+    // The example job has a token, so it gets the mode of the jobs that `init` writes.
+    SLUICE_CHECK(files::write_atomically(target, renamed(std::move(text), scaffold), target.filename() == "demo.toml" ? 0640 : 0644));
   }
   if (error) return fail(path_error("cannot read the template's folder", from, error));
   return {};
