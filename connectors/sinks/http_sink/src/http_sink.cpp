@@ -39,7 +39,7 @@ HttpSink::HttpSink(Config config, Context& context) : config_(std::move(config))
 
 void HttpSink::open() {
   HttpOptions options = config_.http_options();
-  options.max_body = config_.items.is_used() ? kMaxItemsAnswer : kMaxAnswer;
+  options.max_body = config_.reads_responses() ? kMaxItemsAnswer : kMaxAnswer;
   client_ = std::make_unique<HttpClient>(std::move(options), context_.stop());
   requests_.resize(config_.max_in_flight);
   if (config_.probe != Probe::kNone) check_connectivity(context_, config_.connect.policy(), [this] { probe(); });
@@ -186,7 +186,7 @@ std::uint32_t HttpSink::send(Write& write, Chunk chunk) {
                   .headers = headers,
                   .body = free->body,
                   .deadline_ns = context_.deadline_ns(),
-                  .needs_response_body = config_.items.is_used()},
+                  .needs_response_body = config_.reads_responses()},
                  static_cast<std::size_t>(free - requests_.begin()));
   return chunk.count;
 }
@@ -221,6 +221,7 @@ std::optional<Outcome> HttpSink::classify(const Batch& batch, Chunk chunk, const
 
 void HttpSink::settle(Write& write, Chunk chunk, const HttpResult& answer) {
   std::optional<Outcome> outcome = classify(write.batch, chunk, answer);
+  if (!outcome && config_.response.is_used()) outcome = reported_failure(config_.response, answer);
   if (!outcome) {
     if (config_.items.is_used()) return settle_items(write, chunk, answer);
     return write.fates.deliver(chunk.first, chunk.count);

@@ -46,6 +46,13 @@ void ItemsConfig::bind(Binding<ItemsConfig>& b) {
              "Dotted path of the error within each result. Any value other than null or false is a failure.");
 }
 
+void ResponseConfig::bind(Binding<ResponseConfig>& b) {
+  b.optional("field", &ResponseConfig::field, "", {.min = 0, .max = 512}, "Dotted path of the request's result in a 2xx response.");
+  b.optional("success", &ResponseConfig::success, {}, {.min = 0, .max = 64}, "Values of that field that mean success, as strings.");
+  b.optional("reject", &ResponseConfig::reject, {}, {.min = 0, .max = 64},
+             "A failure whose body contains one of these texts counts as 422. Any other failure is retried.");
+}
+
 void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
   b.required<std::string>("url", &HttpSinkConfig::url, {.min = 1, .max = 4096},
                           "Endpoint URL, http:// or https://. Its path and query are a template.");
@@ -81,6 +88,7 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
              "Method of the connectivity check, a request to url with the headers and no body. none disables the check.");
   b.section("items", &HttpSinkConfig::items,
             "Location of per-record results, for bulk endpoints that return 200 even if some records failed.");
+  b.section("response", &HttpSinkConfig::response, "Location of the result, for endpoints that return 200 even if the request failed.");
 }
 
 void HttpSinkConfig::validate() const {
@@ -94,6 +102,9 @@ void HttpSinkConfig::validate() const {
   if (mode == Mode::kText && record_envelope) throw ConfigError("/record_envelope", "format text has no envelope; use ndjson");
   if (mode == Mode::kIndividual && items.is_used()) {
     throw ConfigError("/items", "items requires a batch format: ndjson, json_array or text");
+  }
+  if (response.is_used() ? response.success.empty() : !response.success.empty() || !response.reject.empty()) {
+    throw ConfigError("/response", "response requires both response.field and response.success");
   }
   if (!items.list.empty() && !items.is_used()) {
     throw ConfigError("/items", "items.list requires items.status or items.error");

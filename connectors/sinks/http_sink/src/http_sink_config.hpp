@@ -46,6 +46,16 @@ struct ItemsConfig {
   [[nodiscard]] bool is_used() const { return !status.empty() || !error.empty(); }
 };
 
+// How the body of a 2xx response reports the result of the whole request.
+struct ResponseConfig {
+  std::string field;
+  std::vector<std::string> success;
+  std::vector<std::string> reject;
+
+  static void bind(Binding<ResponseConfig>& b);
+  [[nodiscard]] bool is_used() const { return !field.empty(); }
+};
+
 struct HttpSinkConfig : HttpApiSettings {
   Method method = Method::kPost;
   Mode mode = Mode::kIndividual;
@@ -62,7 +72,9 @@ struct HttpSinkConfig : HttpApiSettings {
   std::uint32_t conflict_retries = 0;
   Probe probe = Probe::kHead;
   ItemsConfig items;
+  ResponseConfig response;
 
+  [[nodiscard]] bool reads_responses() const { return items.is_used() || response.is_used(); }
   static void bind(Binding<HttpSinkConfig>& b);
   void validate() const;
 };

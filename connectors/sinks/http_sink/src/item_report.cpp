@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <sluice/json_pointer.hpp>
@@ -11,6 +13,7 @@ namespace sluice::http_sink {
 namespace {
 
 constexpr std::size_t kErrorBytes = 300;
+constexpr std::size_t kFailureBytes = 800;
 
 // Null if there is nothing.
 const boost::json::value* find_at(const boost::json::value& from, const std::string& path) {
@@ -48,6 +51,22 @@ Item read_item(const ItemsConfig& config, const boost::json::value& value, std::
 }
 
 }  // namespace
+
+std::optional<Outcome> reported_failure(const ResponseConfig& config, const HttpResult& response) {
+  boost::json::error_code not_json;
+  boost::json::parse_options options;
+  options.max_depth = 512;  // the response may quote a record
+  const boost::json::value root = boost::json::parse({response.body.data(), response.body.size()}, not_json, {}, options);
+  const boost::json::value* field = find_at(root, config.field);
+  if (field != nullptr && std::ranges::count(config.success, error_text(*field)) > 0) return std::nullopt;
+  const std::string text = fmt::format("the server responded {}, but {} is {}: {}", response.status, config.field,
+                                       field != nullptr ? error_text(*field) : "missing", response.body.substr(0, kFailureBytes));
+  const auto is_in_body = [&](const std::string& part) { return response.body.find(part) != std::string::npos; };
+  if (field != nullptr && std::ranges::any_of(config.reject, is_in_body)) return RecordError("http.failed", text).outcome();
+  const char* hint =
+      field != nullptr ? "if a record is at fault, add a part of this message to `response.reject`" : "check `response.field`";
+  return ConnectorError("http.failed", text, {.hint = hint}).outcome();
+}
 
 bool is_json_pointer(std::string_view text) {
   if (!text.empty() && text.front() != '/') return false;

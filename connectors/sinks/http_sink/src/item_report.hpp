@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -25,6 +26,9 @@ struct UnreadableReport : std::runtime_error {
 
 // One Item per record. Throws UnreadableReport.
 [[nodiscard]] std::vector<Item> read_items(const ItemsConfig& config, std::string_view body, std::size_t records);
+
+// The failure that the body of a 2xx response reports, if any. A body without the field is a failure.
+[[nodiscard]] std::optional<Outcome> reported_failure(const ResponseConfig& config, const HttpResult& response);
 
 [[nodiscard]] bool is_json_pointer(std::string_view text);
 
