@@ -15,12 +15,18 @@ std::uint64_t chunk_bytes_of(const Record& record) {
   return bytes;
 }
 
+bool have_same_origin(const Batch& batch, const Record& one, const Record& other) {
+  const Batch::Location a = batch.origin_of(one);
+  const Batch::Location b = batch.origin_of(other);
+  return a.stream == b.stream && a.topic == b.topic && a.partition == b.partition;
+}
+
 // Returns at least 1.
-std::size_t first_chunk_size(std::span<const Record> records, const ChunkLimits& limits) {
+std::size_t first_chunk_size(const Batch& batch, std::span<const Record> records, const ChunkLimits& limits) {
   std::size_t count = 1;
   for (std::uint64_t bytes = chunk_bytes_of(records.front()); count < records.size() && count < limits.max_records; ++count) {
     bytes += chunk_bytes_of(records[count]);
-    if (bytes > limits.max_bytes.bytes) break;
+    if (bytes > limits.max_bytes.bytes || !have_same_origin(batch, records.front(), records[count])) break;
   }
   return count;
 }
@@ -36,7 +42,7 @@ void ChunkedSink::write(const Batch& batch, WriteResult& result) {
   while (result.accepted() < batch.size() && !must_return(result)) {
     const ChunkLimits limits{.max_records = half_ > 0 ? half_ : limits_.max_records, .max_bytes = limits_.max_bytes};
     const std::span<const Record> rest = std::span(records_).subspan(result.accepted());
-    deliver(batch, rest.first(cut(rest, first_chunk_size(rest, limits))), result);
+    deliver(batch, rest.first(cut(rest, first_chunk_size(batch, rest, limits))), result);
   }
 }
 

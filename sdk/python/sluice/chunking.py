@@ -21,20 +21,22 @@ class ChunkedSink(Sink[S]):
     chunk_bytes = 1 << 20
     # True: an HTTP library's exception for a status such as 400, 413 or 422 counts as a RecordError. Every request in `push` must carry records.
     http_errors_reject_records = False
+    # True: `push` only checks and buffers the records, and `flush` makes them durable.
+    buffers = False
     __half = 0  # records of the next chunk, if an error has interrupted the halving
     __return_by = 0.0
 
     @abc.abstractmethod
     def push(self, batch: Batch, records: Sequence[SinkRecord]) -> None:
-        """Stores all of the records or none, and returns when they are durable."""
+        """Stores all of the records or none, and returns when they are durable. They all have the same `batch.origin_of`."""
 
     def write(self, batch: Batch, result: WriteResult) -> None:
         self.__return_by = time.monotonic() + _WRITE_SECONDS
         while result.accepted < len(batch) and not self.__must_return(result):
-            end, size = result.accepted, 0
+            end, size, origin = result.accepted, 0, batch.origin_of(batch.records[result.accepted])
             for record in batch.records[end:end + (self.__half or max(self.chunk_records, 1))]:
                 size += len(record.payload or b"") + len(record.key or b"") + sum(len(name) + len(value) for name, value in record.headers)
-                if size > self.chunk_bytes and end > result.accepted:
+                if (size > self.chunk_bytes and end > result.accepted) or (record.redriven_from and batch.origin_of(record) != origin):
                     break
                 end += 1
             self._deliver(batch, self._cut(batch, end), result)
@@ -73,7 +75,7 @@ class ChunkedSink(Sink[S]):
                 raise
         else:
             self.__half = 0
-            result.deliver_until(end)
+            (result.accept_until if self.buffers else result.deliver_until)(end)
             self.context.counter("delivered_records_total").add(end - begin)
             return
         self._deliver(batch, middle, result)

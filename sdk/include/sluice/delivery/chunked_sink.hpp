@@ -27,7 +27,8 @@ class ChunkedSink : public Sink {
 
   // Stores all the records or none, and returns when they are durable. After a RecordError the chunk is bisected until the rejected record
   // is alone, which also splits a request that was too large. With own_positions, the parts that a transform made from one record come in
-  // one call, even above the limits, because the sink could not resume between them.
+  // one call, even above the limits, because the sink could not resume between them. All records of a call have the same
+  // Batch::origin_of, also if they are retried dead letters.
   virtual void push(const Batch& batch, std::span<const Record> records) = 0;
 
  private:
