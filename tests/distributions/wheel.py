@@ -16,8 +16,8 @@ class Wheel(InstallationTest):
         cls.system.install("python3-venv")
         cls.system.run("for tool in cc gcc clang; do if command -v $tool; then exit 1; fi; done; install -d -o nobody /home/user")
         wheel = next(DIST.glob("*.whl"))
-        cls.system.offer_wheels(f"{wheel}[parquet,iceberg,http]", "pytest", "scikit-build-core", "cmake", "ninja")
-        cls.shell(f"python3 -m venv venv; venv/bin/pip install '/wheels/{wheel.name}[parquet,iceberg,http]' pytest")
+        cls.system.offer_wheels(f"{wheel}[parquet,iceberg,delta,http]", "pytest", "scikit-build-core", "cmake", "ninja")
+        cls.shell(f"python3 -m venv venv; venv/bin/pip install '/wheels/{wheel.name}[parquet,iceberg,delta,http]' pytest")
 
     @classmethod
     def shell(cls, script):
@@ -45,6 +45,11 @@ class Wheel(InstallationTest):
         self.system.write("/home/user/lake.toml", '[source]\nplugin = "file_source"\npaths = ["orders.csv"]\n'
                           f'[sink]\nplugin = "iceberg_sink"\nnamespace = "shop"\nurl = "http://127.0.0.1:{reserve_port()}"\n')
         self.assertRegex(self.shell(f"{PROGRAM} doctor --config lake.toml || true"), "(?i)connection refused")
+
+    def test_the_delta_sink_writes_with_its_extra(self):
+        self.system.write("/home/user/delta.toml", 'edition = 3\n[source]\nplugin = "file_source"\npaths = ["delta.csv"]\n'
+                          '[sink]\nplugin = "delta_sink"\ndirectory = "tables"\n')
+        self.shell(f"printf 'id\\n1\\n' >delta.csv; timeout 120 {PROGRAM} run delta.toml --until-drained --strict; ls tables/delta/*.parquet")
 
     def test_a_scaffolded_python_source_passes_its_tests_and_runs(self):
         port = reserve_port()

@@ -39,8 +39,9 @@ def pip_variables(post: Path, prefix: str) -> list[str]:
 
 
 def server_variables(post: Path) -> list[str]:
-    """A post that has a hidden `$START_LAKE`, `$START_DEBEZIUM` or `$START_RABBITMQ` needs the installations of that server's suite."""
-    modules = {"START_LAKE": "iceberg.start_lake", "START_DEBEZIUM": "connect.start_debezium", "START_RABBITMQ": "rabbitmq.start_broker"}
+    """A post that has a hidden command such as `$START_LAKE` needs the installations of that server's suite."""
+    modules = {"START_LAKE": "iceberg.start_lake", "START_DEBEZIUM": "connect.start_debezium", "START_RABBITMQ": "rabbitmq.start_broker",
+               "FIND_MEILISEARCH": "meilisearch.find_program"}
     cache = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
     start = f"env PYTHONPATH={Path(__file__).resolve().parents[2]} XDG_CACHE_HOME={cache} /usr/bin/python3 -m tests.servers"
     return [f"{name}={start}.{module}" for name, module in modules.items() if f"${name}" in post.read_text()]

@@ -37,6 +37,7 @@ class DeclarationReader {
     }
     out.unique_names = texts(root, "unique_names");
     out.event_lists = texts(root, "event_lists");
+    if (is_sink) out.refuses = texts(root, "refuses");
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
     out.node_local_with = texts(root, "node_local_with");

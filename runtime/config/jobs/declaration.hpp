@@ -93,6 +93,7 @@ struct JobDeclaration {
   std::string topics{};                    // a glob; empty if the source writes only its own topic
   std::string key_setting{};               // the setting that names the key field of undescribed rows
   std::vector<std::string> event_lists{};  // lists: of a source's headers that become fields, or of a sink's identifying fields
+  std::vector<std::string> refuses = {};   // sinks: "changes", or ids of sources
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
   JobConnectionTest test{};

@@ -120,6 +120,13 @@ bool asks_for_bytes(const JobMember& sink, RecordKind produced) {
 // A row is also an object, and every record is also bytes. A `mode` that the user chose overrides the kind that would set another.
 Result<RecordKind> accepted_kind(const JobMember& source, const JobMember& sink, RecordKind produced) {
   const auto& accepts = sink.declaration.accepts;
+  for (const std::string& refused : sink.declaration.refuses) {
+    if (refused != source.connector.id && (refused != "changes" || produced != RecordKind::kChanges)) continue;
+    return fail(sluice::Errc::kInvalidArgument,
+                fmt::format("`{}` produces change events, but `{}` accepts only plain records and cannot apply deletes; choose a source "
+                            "that polls, or another sink",
+                            source.connector.id, sink.connector.id));
+  }
   json::object mode;
   if (sink.settings.contains("mode")) mode["mode"] = sink.settings.at("mode");
   for (const auto& [kind, acceptance] : accepts) {

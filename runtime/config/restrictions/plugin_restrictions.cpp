@@ -152,6 +152,16 @@ class PluginRestrictions {
       needs_ambient(settings, "`s3.access_key_id` and no `properties`");
   }
 
+  void delta(const Tree& settings) {
+    const std::string url = string_at(settings, "url");
+    if (url.empty()) return;
+    if (!url.starts_with("s3://")) {
+      report(*settings.find("url"), member_path(table_, "url"), "only connector files can give a local URL; use `directory`");
+    } else if (const Tree* keys = settings.find("s3"); keys == nullptr || string_at(*keys, "access_key_id").empty()) {
+      needs_ambient(settings, "`s3.access_key_id`");
+    }
+  }
+
  private:
   [[nodiscard]] Denial check_libpq_files(const std::string& text, bool is_uri) const {
     constexpr const char* kSpace = " \t\n\v\f\r";
@@ -217,6 +227,7 @@ void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plu
     if (const bool* literal = signs->get<bool>(); literal == nullptr || *literal) check.s3(settings);
   }
   if (plugin.id == "iceberg_sink") check.iceberg(settings);
+  if (plugin.id == "delta_sink") check.delta(settings);
   if (plugin.id.starts_with("kafka_")) check.kafka(settings);
   if (plugin.id.starts_with("postgres_")) check.postgres(settings);
   if (plugin.id.starts_with("s3_") && (settings.find("bucket") != nullptr || string_at(settings, "directory").empty())) check.s3(settings);

@@ -50,7 +50,9 @@ class Init(unittest.TestCase):
         sources, sinks = (sorted(path.stem for path in Path(BUILD, "plugins").glob(f"*_{kind}.so")) for kind in ("source", "sink"))
         self.assertTrue(sources and sinks)
         sources.remove("random_source")  # some sinks refuse its payloads
-        sinks.sort(key=lambda sink: sink != "influxdb_sink")  # it refuses change events, and the first source is a tap
+        # Some sinks refuse change events, so they come first, and the sources of those last.
+        sinks.sort(key=lambda sink: sink not in ("influxdb_sink", "loki_sink", "meilisearch_sink"))
+        sources.sort(key=lambda source: "cdc" in source or source == "mongodb_source")
         for number, (source, sink) in enumerate([("random", "null"), *itertools.zip_longest(sources, sinks, fillvalue="file")]):
             with self.subTest(source=source, sink=sink):
                 result = json.loads(self.init(source, sink, "--dir", f"jobs/{number}", "--full", "--json"))

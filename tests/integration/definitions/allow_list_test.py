@@ -115,6 +115,8 @@ class AllowList(StandaloneTest):
         self.check(definition("c", "kafka_sink", brokers=[self.host], tls={"enabled": True}, sasl={"mechanism": "AWS_MSK_IAM"}), "ambient")
         for settings in {}, {"s3": {"access_key_id": "id", "secret_access_key": "test-secret"}, "properties": {"s3.role-arn": "role"}}:
             self.check(definition("c", "iceberg_sink", url=url, namespace="n", **settings), "ambient")
+        self.check(definition("c", "delta_sink", url="s3://lake", s3={"endpoint": url}), "ambient")
+        self.check(definition("c", "delta_sink", url=f"file://{self.config.parent}/lake"), "use `directory`")
 
     def test_a_listed_command_must_be_absolute_and_out_of_reach(self):
         original = self.config.read_text()

@@ -2,10 +2,14 @@
 """The sinks of the matrix, each read with its system's own client."""
 import importlib
 import json
+import os
 
+from tests.servers.delta import lake
+from tests.servers.loki import server as loki
 from tests.servers.matrix.ends import TABLE, Destination, KafkaServer, S3Server, catalogue_case, with_arrow
+from tests.servers.meilisearch import server as meilisearch
 from tests.servers.mirror_conformance.servers import shared
-from tests.support.catalogue import run
+from tests.support.catalogue import PASSWORD, run
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 
@@ -145,6 +149,41 @@ class Kafka(Destination):
 
     def rows(self):
         return [json.loads(line) for line in shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name).splitlines()]
+
+
+class Meilisearch(Destination):
+    plugin, has_columns = "meilisearch", True
+
+    def addresses(self):
+        self.server = shared(meilisearch.Meilisearch)
+        return {"url": self.server.url, "token": PASSWORD, "index": self.name}
+
+    def rows(self):
+        return self.server.documents(self.name)
+
+
+class Loki(Destination):
+    plugin = "loki"
+
+    def addresses(self):
+        self.server = shared(loki.Loki)
+        return {"url": f"http://127.0.0.1:{self.server.port}", "tenant": self.name}
+
+    def rows(self):
+        return [json.loads(line) for _, line in self.server.entries(self.name)]
+
+
+class Delta(Destination):
+    plugin, has_columns = "delta", True
+
+    def addresses(self):
+        os.environ["PATH"] = f"{lake.PYTHON.parent}:{os.environ['PATH']}"  # plugins run in the first python3
+        self.server = shared(S3Server)
+        bucket = self.server.new_bucket(self.name)
+        return {"url": f"s3://{self.name}", "s3": {"endpoint": bucket["url"], "region": "us-east-1", **bucket["aws"]}}
+
+    def rows(self, sql="FROM t"):
+        return lake.query_bucket(self.server.minio.s3, self.name, TABLE, sql)
 
 
 class Mqtt(Destination):

@@ -39,7 +39,9 @@ GROUPS = {
     "http": [(of.Http, to.Postgres), (of.Webhook, to.Postgres), (of.Csv, to.Http), (of.Csv, to.Influxdb)],
     "queues": [*((origin, to.Postgres) for origin in (of.Mqtt, of.Nats, of.Redis, of.Syslog)),
                *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
-    "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null)],
+    "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null), (of.Csv, to.Loki)],
+    "delta": [(of.Csv, to.Delta)],
+    "meilisearch": [(of.Csv, to.Meilisearch), (of.PostgresPolling, to.Meilisearch), (of.HttpWithOwnKey, to.Meilisearch)],
 }
 
 

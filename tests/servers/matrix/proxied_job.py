@@ -31,7 +31,7 @@ class ProxiedJob:
         wait_for(lambda: self.daemon.serving(self.keys.values()), "the connectors to run", PATIENCE, 0.2)
 
     def adjust(self, file):
-        if file["plugin"] in ("s3_sink", "iceberg_sink"):
+        if file["plugin"] in ("s3_sink", "iceberg_sink", "delta_sink"):
             file["batching"] = {"flush_interval": "1s"}
         return file | {"plugin_config": self.reroute(file["plugin_config"])} if file["type"] == self.side else file
 

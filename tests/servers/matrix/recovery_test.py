@@ -55,6 +55,9 @@ GROUPS = {
     "http": [source(of.Http), sink(to.Http, may_repeat=True), sink(to.Influxdb)],
     "queues": [*(source(origin, may_repeat=True) for origin in (of.Mqtt, of.Nats, of.Redis)),
                sink(to.Mqtt, may_repeat=True), sink(to.Nats), sink(to.Redis, may_repeat=True)],
+    "delta": [sink(to.Delta)],
+    "loki": [sink(to.Loki)],
+    "meilisearch": [sink(to.Meilisearch)],
 }
 
 

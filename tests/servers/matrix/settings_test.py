@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What jobs of the bundled plugins resolve to. It starts no job and no server."""
 import functools
-import itertools
 import json
 import os
 import re
@@ -58,7 +57,7 @@ def comparable(definition):
 def without_events(ends):
     """Removes what a job file derives for events, which connector files do not get."""
     derived = {"webhook_source": "mode", "kafka_source": "metadata_headers", "influxdb_sink": "tags", "http_sink": "payload_only"}
-    parses_for_events = ends[0]["plugin"] == "syslog_source" and ends[1]["plugin"] in ("file_sink", "http_sink", "s3_sink", "stdout_sink")
+    parses_for_events = ends[0]["plugin"] == "syslog_source" and ends[1]["plugin"] in ("file_sink", "http_sink", "loki_sink", "s3_sink", "stdout_sink")
     for end in ends:
         end["plugin_config"].pop(derived.get(end["plugin"], "record_envelope"), None)
         for key in ("event", "transforms", "failure") if parses_for_events else ("event",):
@@ -83,7 +82,7 @@ class Case(unittest.TestCase):
         return self.root / "data.toml"
 
 
-@mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES), PATH=f"{CACHE}/iceberg/python/bin:{os.environ['PATH']}")
+@mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES))
 class EveryPair(Case):
     def compare(self, source, sink):
         folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
@@ -108,8 +107,11 @@ class EveryPair(Case):
         self.assertEqual(without_events(self.expand(folder / "files/sluice.toml")), without_events(expected))
 
     def test_init_writes_what_a_bare_job_file_resolves_to(self):
-        with ThreadPoolExecutor(2) as pool:
-            results = {pair: pool.submit(self.compare, *pair) for pair in itertools.product(SOURCES, [*SINKS, "parquet"])}
+        results = {}
+        for sink in *SINKS, "parquet":
+            python = CACHE / ("delta/bin" if sink == "delta_sink" else "iceberg/python/bin")
+            with mock.patch.dict(os.environ, PATH=f"{python}:{os.environ['PATH']}"), ThreadPoolExecutor(2) as pool:
+                results |= {(source, sink): pool.submit(self.compare, source, sink) for source in SOURCES}
         for pair, result in results.items():
             with self.subTest(pair):
                 result.result()

@@ -46,7 +46,7 @@ class Selection(unittest.TestCase):
         self.assertLessEqual({"postgres", "debezium", "iceberg"}, self.selected("tests/support/postgres_server.py"))
 
     def test_an_installer_selects_the_suites_that_run_it(self):
-        self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "iceberg", "parquet", "copy", "connect", "clickhouse"})
+        self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "delta", "iceberg", "parquet", "copy", "connect", "clickhouse"})
 
     def test_a_page_selects_only_the_suite_that_runs_it(self):
         self.assertEqual(self.selected("connectors/sinks/kafka_sink/README.md"), {"examples"})

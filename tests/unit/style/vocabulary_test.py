@@ -87,6 +87,8 @@ class Vocabulary(unittest.TestCase):
     def test_network_connectors_have_a_timeout_and_tls(self):
         for name in self.keys.keys() - LOCAL:
             required = {"tls.cert_file", "tls.key_file"} | ({"tls.client_ca_file"} if name in LISTENERS else {"tls.ca_file", "timeout"})
+            if name == "delta_sink":  # delta-rs has no client certificates
+                required -= {"tls.cert_file", "tls.key_file"}
             with self.subTest(name):
                 self.assertEqual(required - {key for key, rules in self.keys[name].items() if not rules.get("deprecated")}, set())
 

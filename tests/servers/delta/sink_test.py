@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: Apache-2.0
+"""delta_sink on MinIO and on local files, read by DuckDB."""
+import json
+import os
+import ssl
+import unittest
+
+from tests.servers.delta.lake import PYTHON, query
+from tests.servers.matrix.destinations import Delta
+from tests.servers.matrix.ends import TABLE
+from tests.servers.sink_cases import SinkCases
+from tests.support.catalogue import run
+from tests.support.certificates import Certificates
+from tests.support.command_line import BUILD, SOURCE, main
+from tests.support.quiet_server import QuietHandler, QuietServer
+
+CREATE = """import sys, deltalake, pyarrow as pa
+columns = [pa.field("id", pa.int8(), False), ("city", pa.string()), ("at", pa.struct({"x": pa.float64()})), ("tags", pa.map_(pa.string(), pa.int32()))]
+deltalake.DeltaTable.create(sys.argv[1], pa.schema(columns), partition_by=["city"])"""
+
+
+class Sink(SinkCases, unittest.TestCase):
+    destination, refusal = Delta, "403"
+
+    @property
+    def wrong_login(self):
+        return {"s3": self.addresses["s3"] | {"secret_access_key": "outdated-key"}}
+
+    def test_conformance(self):
+        run("env", f"DELTA_SETTINGS={json.dumps(self.addresses)}", f"PYTHONPATH={SOURCE}/sdk/python:{BUILD}/plugins",
+            f"PATH={BUILD}/bin:{os.environ['PATH']}", PYTHON, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider",
+            SOURCE / "tests/servers/delta/conformance.py")
+
+    def test_tls_verifies_the_server(self):
+        class Denies(QuietHandler):
+            def do_GET(self):
+                self.answer(403)
+
+        tls, context = Certificates(self.daemon.root), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(tls.cert, tls.key)
+        server = QuietServer(Denies, context)
+        self.addCleanup(server.stop)
+        for ca in tls.other_ca, tls.ca:
+            self.job(s3=self.addresses["s3"] | {"endpoint": server.url}, tls={"ca_file": ca})
+            said = self.daemon.cli("doctor", code=1)
+            self.assertEqual("403 Forbidden" in said, ca == tls.ca, said)
+
+    # github.com/delta-io/kafka-delta-ingest/pull/221
+    def test_json_gets_types_and_new_columns_and_keeps_its_nulls(self):
+        self.job(url=None, s3=None, directory="../my lake")
+        self.drain([{"id": 1, "price": 2, "a b": "x", "more": {"a": [1]}, "late": None}, {"id": 2, "price": 2.5, "a b": None}])
+        self.drain([{"id": 3, "late": "2026-03-25T10:00:00", "at": "2026-03-25T10:00:00.123456789+01:00"}])
+        rows = query(self.daemon.root / "my lake" / TABLE, "FROM t ORDER BY id")
+        self.assertEqual([{name: value for name, value in row.items() if value is not None} for row in rows], [
+            {"id": 1, "price": 2, "a b": "x", "more": '{"a":[1]}'}, {"id": 2, "price": 2.5},
+            {"id": 3, "late": "2026-03-25 10:00:00", "at": "2026-03-25 09:00:00.123456+00", "_sluice_original_at": "2026-03-25T10:00:00.123456789+01:00"}])
+
+    def test_an_existing_table_rejects_only_the_rows_that_do_not_fit(self):
+        table = self.daemon.root / "table"
+        run(PYTHON, "-c", CREATE, table)
+        self.job(url=table.as_uri(), s3=None, batching={"flush_interval": "100ms"})
+        good = [{"id": 1, "city": "São Paulo/SP", "at": {"x": 1.5}, "tags": {"a": 1}}, {"id": 2, "city": None, "at": None, "tags": None}]
+        bad = [{"id": 1.5}, {"id": 300}, {"city": "x"}, {"id": 3, "City": "x"}, {"id": 4, "at": {"y": 1}}, {"id": 5, "new": "\ud800"}]
+        errors = self.dead_letters("".join(json.dumps(row) + "\n" for row in [good[0], *bad, good[1]]))
+        self.assertEqual(query(table, "FROM t ORDER BY id"), good)
+        self.assertRegex("".join(errors), "1.5 does not fit the column id.*300 does not.*null does not.*only in case.*column at")
+
+    def test_a_database_row_keeps_its_types(self):
+        origin, source = self.from_postgres("id int NOT NULL, price numeric(10,2), tags text[], day date, data bytea, span interval, more jsonb, u uuid, t time")
+        origin.sql("""INSERT INTO data VALUES (now(), 1, 19.90, '{x,NULL}', '2026-03-25', 'ab', '1 hour', '[1]', gen_random_uuid(), '10:00')""")
+        self.job(source)
+        self.drain()
+        self.assertEqual(self.end.rows("SELECT typeof(price) AS type, concat_ws(' ', price, tags, day + 1, data, span::int, more, len(u), t.t) AS row FROM t"),
+                         [{"type": "DECIMAL(10,2)", "row": "19.90 [x, NULL] 2026-03-26 ab 3600 [1] 36 10:00:00"}])
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,71 @@
+# SPDX-License-Identifier: Apache-2.0
+"""meilisearch_sink against the real server."""
+import unittest
+from unittest.mock import ANY
+
+from tests.servers.matrix.destinations import Meilisearch
+from tests.servers.sink_cases import SINK, SinkCases
+from tests.support.catalogue import ndjson
+from tests.support.command_line import main
+from tests.support.connector_files import job_section
+from tests.support.waiting import wait_for
+
+
+class Sink(SinkCases, unittest.TestCase):
+    destination, wrong_login, refusal = Meilisearch, {"token": "outdated-key"}, "403"
+
+    # github.com/meilisearch/documentation/issues/2598
+    def test_records_without_a_key_all_become_documents(self):
+        self.job()
+        self.drain('{"id": 1, "user_id": 2}\n{"id": 1, "user_id": 3}\n{}\ngreen tea\n')
+        self.assertEqual(len(self.end.rows()), 4)
+        self.assertEqual([hit["message"] for hit in self.end.server.ask(f"client.index('{self.end.name}').search('greem')['hits']")], ["green tea"])
+
+    # github.com/meilisearch/meilisearch/issues/4438
+    def test_a_document_that_fails_its_task_is_dead_lettered_alone(self):
+        self.job(primary_key="sku")
+        invalid, missing = self.dead_letters([{"sku": "a", "n": 1}, {"sku": "b c"}, {"n": 2}, {"sku": "a", "n": 3}, {"sku": 7}])
+        self.assertRegex(invalid, "b c.{1,9} is invalid")
+        self.assertIn("lacks sku", missing)
+        self.assertCountEqual(self.end.rows(), [{"sku": "a", "n": 3}, {"sku": 7}])
+
+    def test_an_index_keeps_its_primary_key(self):
+        for key, version in ("sku", 1), (None, 2):
+            self.job(primary_key=key)
+            self.drain([{"sku": "a", "version": version}])
+        self.job(primary_key="version")
+        self.append([{"sku": "a", "version": 3}])
+        self.assertIn("has the primary key sku", self.daemon.cli("run", "--until-drained", code=1))
+        self.assertEqual(self.end.rows(), [{"sku": "a", "version": 2}])
+
+    # github.com/airbytehq/airbyte/issues/19205
+    def test_each_topic_fills_its_index_also_with_retried_dead_letters(self):
+        for name in "teas", "cups":
+            self.daemon.write(name, ndjson([{"sku": name}, {"name": name}]))
+        sources = "".join(job_section(f"sources.{name}", "file_source", paths=[self.daemon.root / name]) for name in ("teas", "cups"))
+        self.job(sources, index=None, primary_key="sku")
+        self.daemon.start()
+        wait_for(lambda: self.committed() == 4, "the sink to commit")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.job(sources, index="new_{topic}")
+        self.daemon.start().command("dlq", "retry", SINK)
+        wait_for(lambda: {"new_teas", "new_cups"} <= {name for name, index in self.end.server.ask("client.get_all_stats()['indexes']").items()
+                                                      if index["numberOfDocuments"]}, "the retried records")
+        for name in "teas", "cups":
+            self.assertEqual(self.end.server.documents(name), [{"sku": name}])
+            self.assertEqual(self.end.server.documents(f"new_{name}"), [{"_sluice_id": ANY, "name": name}])
+
+    def test_a_row_replaces_the_document_of_its_composite_key(self):
+        origin, source = self.from_postgres("id int, mail text, price numeric, tags text[], more jsonb, PRIMARY KEY (mail, id)")
+        self.job(source)
+        origin.sql("""INSERT INTO data VALUES (now(), 1, 'a@b.c', 1, '{x,y}', '{"a": 1}'),
+                      (now(), 2, '12', 0.12345678901234567891, '{{1},{NULL}}', NULL)""")
+        self.drain()
+        origin.sql("UPDATE data SET price = 19.90, updated_at = now() WHERE id = 1")
+        self.drain()
+        self.assertCountEqual([(row["mail"], row["price"], row["tags"], row["more"]) for row in self.end.rows()],
+                              [("a@b.c", 19.9, ["x", "y"], {"a": 1}), ("12", "0.12345678901234567891", [["1"], [None]], None)])
+
+
+if __name__ == "__main__":
+    main()
