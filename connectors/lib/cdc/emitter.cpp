@@ -190,6 +190,7 @@ void Emitter::truncate(const EventTable& table, const Change& change, const Trun
   if (truncation.begins_snapshot && settings_.emits_markers()) {
     out.headers.emplace_back(kMarkerHeader, Marker{.kind = Marker::Kind::kBegin}.encode());
     out.headers.emplace_back(kTableCountHeader, std::to_string(settings_.whole_transactions ? truncation.captured_tables : 1));
+    if (settings_.full_schema && !table.rows.collations().empty()) out.headers.emplace_back(kCollationsHeader, table.rows.collations());
   }
   if (truncation.skipped) out.headers.emplace_back(kSkippedHeader, "true");
   push(table, std::move(out));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/cdc/row_json.hpp"
 
+#include <utility>
+
 #include <sluice/change/table_info.hpp>
 
 #include "connectors/lib/cdc/value_form.hpp"
@@ -28,8 +30,11 @@ void append_value(ColumnType type, std::string_view text, std::string& out) {
 
 }  // namespace
 
-RowJson::RowJson(std::span<const ColumnEntry> columns)
-    : full_header_(columns_header(columns)), short_header_(short_columns_header(full_header_)), columns_(describe_columns(full_header_)) {
+RowJson::RowJson(std::span<const ColumnEntry> columns, std::string collations)
+    : full_header_(columns_header(columns)),
+      short_header_(short_columns_header(full_header_)),
+      columns_(describe_columns(full_header_)),
+      collations_(std::move(collations)) {
   for (const ColumnDescription& column : columns_) {
     labels_.push_back(json_quote(column.name) + ':');
     has_key_ = has_key_ || column.key;

@@ -15,7 +15,7 @@ namespace sluice::cdc {
 // Encodes rows as JSON objects, without loss. The values are in PostgreSQL's text format.
 class RowJson {
  public:
-  explicit RowJson(std::span<const ColumnEntry> columns);
+  explicit RowJson(std::span<const ColumnEntry> columns, std::string collations = {});
 
   void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
@@ -28,6 +28,8 @@ class RowJson {
   [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
   // The value of kColumnsHeader.
   [[nodiscard]] const std::string& header(bool full_schema) const { return full_schema ? full_header_ : short_header_; }
+  // The value of kCollationsHeader, if there is one.
+  [[nodiscard]] const std::string& collations() const { return collations_; }
 
  private:
   void append_cell(std::size_t column, const Cell& cell, std::string& out) const;
@@ -36,6 +38,7 @@ class RowJson {
   std::string full_header_;
   std::string short_header_;
   std::vector<ColumnDescription> columns_;
+  std::string collations_;
   std::vector<std::string> labels_;  // "name":
   bool has_key_ = false;
 };

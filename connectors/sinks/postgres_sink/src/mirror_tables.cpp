@@ -349,6 +349,14 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
 }
 
 void MirrorTables::review_types(const TargetName& target, std::vector<mirror::LostType>& lost) {
+  // Only citext resembles a collation of MySQL.
+  if (lost.front().column->type.starts_with(cdc::kMysqlTypePrefix)) {
+    std::erase_if(lost, [&](const mirror::LostType& each) {
+      const Column* const column = table(target).column_in_any_case(each.column->name);
+      return column == nullptr || column->base_type.ends_with("citext");
+    });
+    return;
+  }
   writer_.pause();
   remove_kept_types(sql_, config_, qualified(target), lost);
 }

@@ -29,6 +29,7 @@ inline constexpr std::string_view kRepeatHeader = "sluice.repeat";  // the table
 // Markers, and events that take several records.
 inline constexpr std::string_view kMarkerHeader = "sluice.marker";
 inline constexpr std::string_view kTableCountHeader = "sluice.table_count";  // on a begin marker: the tables that share the topic
+inline constexpr std::string_view kCollationsHeader = "sluice.collations";   // on a begin marker: those of a MySQL table, by column
 inline constexpr std::string_view kBulkHeader = "sluice.bulk";               // on a bulk marker: a BulkChange
 inline constexpr std::string_view kSkippedHeader = "sluice.skipped";
 inline constexpr std::string_view kPartHeader = "sluice.part";

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "loss_log.hpp"
 
+#include <map>
+
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sluice/change/table_info.hpp>
 
@@ -39,6 +42,27 @@ void LossLog::note_types(Target& target, const TargetName& name, const std::vect
              fmt::format("column {} of {} has the source's values, but not its {}{}{}", column->name, name.label(),
                          type_with_collation(*column), is_loose ? ", so a search for text in another case can miss rows" : "",
                          is_curable ? "; if queries need it, create it at the target and alter the column" : ""));
+  }
+}
+
+// Nearly every MySQL table has such columns, so this is no warning.
+void LossLog::note_collations(Target& target, const TrackedTable& table, std::string_view collations) {
+  if (collations.empty()) return;
+  JsonDocument document;
+  const JsonValue by_column = document.parse(collations);
+  std::vector<TrackedColumn> columns = table.columns;
+  std::vector<LostType> lost;
+  for (TrackedColumn& column : columns) {
+    column.details.collation = by_column[column.name].text();
+    if (!column.details.collation.empty()) lost.push_back({.column = &column});
+  }
+  if (!lost.empty()) target.review_types(table.target, lost);
+  std::map<std::string, std::vector<std::string>> names;
+  for (const LostType& each : lost) names[each.column->details.collation].push_back(each.column->name);
+  for (const auto& [collation, list] : names) {
+    log_once(LogLevel::kInfo,
+             fmt::format("table {} has the source's values, but not its collation {} for {}{}", table.target.label(), collation,
+                         fmt::join(list, ", "), collation.ends_with("_ci") ? ", so a search for text in another case can miss rows" : ""));
   }
 }
 

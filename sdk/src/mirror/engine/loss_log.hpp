@@ -3,6 +3,7 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <sluice/context.hpp>
@@ -18,6 +19,8 @@ class LossLog {
   void note_replaced_rows(const TargetName& target);
   // `columns` are the source's, and the target has just followed them.
   void note_types(Target& target, const TargetName& name, const std::vector<TrackedColumn>& columns);
+  // Takes the value of kCollationsHeader, after the target has followed the table.
+  void note_collations(Target& target, const TrackedTable& table, std::string_view collations);
 
  private:
   void log_once(LogLevel level, const std::string& text);

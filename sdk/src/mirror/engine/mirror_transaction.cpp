@@ -458,7 +458,10 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   const bool reads = begins || (event.change != nullptr && event.change->is_snapshot_row);
   result_.activity[key] = {.event_time_us = event.record.origin_timestamp_us(),
                            .fills = reads && !info.marks_ends && info.phase == cdc::Phase::kSnapshot};
-  if (begins) return mirror_.begin(table, *previous, event.source, event.record.offset());
+  if (begins) {
+    mirror_.begin(table, *previous, event.source, event.record.offset());
+    return parts_.losses.note_collations(target_, table, header_or_empty(event.record, cdc::kCollationsHeader));
+  }
   if (begins_merge) return mirror_.begin_merge(table, event.source);
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
   if (event.marker == MarkerKind::kBulk) return mirror_.apply_bulk(table, event.source, bulk_event(event));
