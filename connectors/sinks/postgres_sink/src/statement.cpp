@@ -68,15 +68,29 @@ bool is_mysql_zero_date(const RowChange& change, const Field& field) {
   return sql::is_zero_date(field.value.text()) && sql::is_from_mysql(change);
 }
 
+// Such as ` in the row with id = 7`. Empty for a row without a key.
+std::string row_phrase(const RowChange& change) {
+  constexpr std::size_t kKeyBytesMax = 200;
+  std::string key;
+  for (const Field& field : change.match) {
+    if (change.match_whole_row || !field.value.exists()) return "";
+    append_item(key, fmt::format("{} = ", field.name), " and ");
+    field.value.append_json(key);
+  }
+  return key.empty() || key.size() > kKeyBytesMax ? "" : " in the row with " + key;
+}
+
 // Replaces or rejects NUL characters. `text` may point into `scratch`.
-std::string_view without_nul(std::string_view text, std::string_view column, bool is_jsonb, bool replaces, std::string& scratch) {
+std::string_view without_nul(std::string_view text, std::string_view column, bool is_jsonb, bool replaces, std::string& scratch,
+                             const RowChange& row) {
   constexpr std::string_view kEscapedNul = "\\u0000";
   const bool has_escape = replaces && is_jsonb && text.find(kEscapedNul) != std::string_view::npos;
   if (!has_escape && text.find('\0') == std::string_view::npos) return text;
   if (!replaces) {
-    throw RecordError("postgres.record",
-                      fmt::format("the value for column {} contains a NUL character, which PostgreSQL cannot store", quote(column)),
-                      {.hint = "Set `replace_nul = true` to store U+2400 for each NUL character."});
+    throw RecordError(
+        "postgres.record",
+        fmt::format("the value for column {}{} contains a NUL character, which PostgreSQL cannot store", quote(column), row_phrase(row)),
+        {.hint = "Set `replace_nul = true` to store U+2400 for each NUL character."});
   }
   std::string replaced;
   while (!text.empty()) {
@@ -120,7 +134,7 @@ std::string value_literal(std::string_view json, const Column& column, const Sin
   if (column.base_type == "uuid") return string_literal(uuid_text(field.value.text()));
   std::string scratch;
   const std::string_view text = field_as_text(field, column.kind, /*is_text=*/true, scratch);
-  return string_literal(without_nul(text, column.name, column.base_type == "jsonb", config.replace_nul, scratch));
+  return string_literal(without_nul(text, column.name, column.base_type == "jsonb", config.replace_nul, scratch, {}));
 }
 
 std::string row_hash(std::string_view texts) {
@@ -310,7 +324,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
     if (source.kind == TypeKind::kTimestamp && is_mysql_zero_date(change, field)) text = "-infinity";
     if (source.is_uuid && fields_are_text_) text = uuid_text(text);
     row[i].kind = Cell::Kind::kText;
-    row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
+    row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i], change);
   }
 }
 
