@@ -27,4 +27,11 @@ std::string respond_to_tables(JsonValue request, const std::function<std::string
   return fmt::format(R"({{"tables":[{}]}})", responses);
 }
 
+void for_each_table(JsonValue request, const std::function<void(JsonValue item)>& visit) {
+  static_cast<void>(respond_to_tables(request, [&](JsonValue item) {
+    visit(item);
+    return std::string();
+  }));
+}
+
 }  // namespace sluice::cutover

@@ -14,6 +14,8 @@
 namespace sluice::cutover {
 namespace {
 
+constexpr int kDefaultJobs = 4;
+
 std::size_t name_bytes_max(Dialect dialect) {
   constexpr std::size_t kMysqlNameBytesMax = 64;
   return dialect == Dialect::kPostgres ? kPostgresNameBytesMax : kMysqlNameBytesMax;
@@ -48,12 +50,36 @@ std::string Planner::run(const ActionRequest& request) {
   applies_ = stage_ != "check" && arguments["apply"].as_bool().value_or(false);
   live_ = stage_ != "check" && arguments["live"].as_bool().value_or(false);
   defers_validation_ = arguments["defer_validation"].as_bool().value_or(false);
-  return respond_to_tables(arguments, [this](JsonValue item) { return run_table(item); });
+  std::vector<TableName> names;
+  std::set<std::string> distinct;
+  for_each_table(arguments, [&](JsonValue item) {
+    names.push_back(sink_.target_of(compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")));
+    distinct.insert(name(names.back()));
+  });
+  // A table that several sources share must be read again after each plan. An earlier action may be altering one until it has lost its
+  // lock.
+  if (distinct.size() == names.size() && names.size() > 1 && stage_ != "create" && (!applies_ || acquire_lock())) {
+    jobs_ = static_cast<int>(std::clamp<std::int64_t>(arguments["jobs"].as_int64().value_or(kDefaultJobs), 1, kJobsMax));
+    expect_tables(names);
+  }
+  std::vector<Work> tables;
+  for_each_table(arguments, [&](JsonValue item) {
+    const std::string_view schema = item["schema"].text();
+    work_ = {.name = names[tables.size()],
+             .source_label = fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", item["name"].text()),
+             .decided = item["decided"].as_bool().value_or(false)};
+    work_.response = run_table(item, /*is_last=*/tables.size() + 1 == names.size());
+    tables.push_back(std::move(work_));
+  });
+  run_in_parallel(tables);
+  auto next = tables.begin();
+  return respond_to_tables(arguments, [&](JsonValue /*item*/) {
+    work_ = std::move(*next++);
+    return work_.response.empty() ? response() : work_.response;
+  });
 }
 
-std::string Planner::run_table(JsonValue item) {
-  work_ = {.name = sink_.target_of(compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")),
-           .decided = item["decided"].as_bool().value_or(false)};
+std::string Planner::run_table(JsonValue item, bool is_last) {
   if (stage_ == "status") {
     return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(find_job()), !acquire_lock(), json_of(session_settings()));
   }
@@ -61,6 +87,11 @@ std::string Planner::run_table(JsonValue item) {
   if (stage_ == "retire" && applies_) return retire(find_job());
   work_.source = Table::from_json(item["table"]);
   plan_stage();
+  for (const auto& [reason, count] : counted_columns_) {
+    if (is_last) work_.database_notes.push_back({reason, fmt::format("{} column{}", count, count == 1 ? "" : "s")});
+  }
+  if (may_run_in_parallel()) return "";
+  if (applies_) run_statements(work_, own_session());
   return response();
 }
 
@@ -240,34 +271,24 @@ std::string Planner::choose_name(const Named& object, NameSpace space) {
   // PostgreSQL's index names and MySQL's constraint names are unique in the schema. Other tables may be planned, but not yet changed.
   const bool is_global = (space == NameSpace::kIndex) == (dialect_ == Dialect::kPostgres);
   if (object.name_is_shared && is_global) taken.insert(sql::lower_case(object.name));
+  if (is_global) taken.insert(pending_names_.begin(), pending_names_.end());
   const Names choices = name_choices(object);
   const auto free = std::ranges::find_if(choices, [&](const std::string& choice) { return !taken.contains(sql::lower_case(choice)); });
   // If all are taken, the statement fails with the server's message.
   const std::string& chosen = free == choices.end() ? choices.back() : *free;
   // MySQL gives a foreign key and its index the same name.
   if (space == NameSpace::kIndex || dialect_ == Dialect::kPostgres) work_.chosen_names.insert(sql::lower_case(chosen));
+  if (is_global && may_run_in_parallel()) pending_names_.insert(sql::lower_case(chosen));
   return chosen;
 }
 
-std::string Planner::run_statement(const Statement& statement) {
-  for (const std::string& step : statement.steps) {
-    Names rows;
-    if (std::string problem = execute(step, &rows); !problem.empty()) {
-      const std::string left = statement.undo.empty() ? "" : execute(statement.undo);
-      return left.empty() ? problem : fmt::format("{}; then {} failed too: {}", problem, statement.undo, left);
-    }
-    if (!statement.rows_problem.empty() && !rows.empty()) return fmt::format("{}: {}", statement.rows_problem, fmt::join(rows, "; "));
-  }
-  return "";
-}
-
-// A statement that fails does not stop the others.
 std::string Planner::response() {
   const bool checks = stage_ == "check";
   if (checks) work_ = {.probes = std::move(work_.probes), .conversions = std::move(work_.conversions)};
   std::string list;
-  for (const Statement& statement : work_.statements) {
-    const std::string problem = applies_ ? run_statement(statement) : "";
+  for (std::size_t i = 0; i < work_.statements.size(); ++i) {
+    const Statement& statement = work_.statements[i];
+    const std::string problem = applies_ ? work_.problems.at(i) : "";
     if (!statement.rows_problem.empty() && problem.empty()) continue;
     const char* const result = !applies_ ? "planned" : problem.empty() ? "done" : "failed";
     const std::string text = fmt::to_string(fmt::join(statement.steps, ";\n"));

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
@@ -22,6 +24,7 @@ struct Statement {
   std::vector<std::string> steps = {};
   std::string undo = {};          // runs if a step fails
   std::string rows_problem = {};  // if set, the only step is a query whose rows are a failure; only then is it listed
+  bool is_shared = false;         // it changes an object that the statements of other tables may change too
 };
 
 // Runs kCutOver once: compares each description of the source with the target's catalog, and lists or runs the statements for what is
@@ -38,6 +41,9 @@ class Planner {
  protected:
   enum class NameSpace : std::uint8_t { kIndex, kCheck, kForeignKey };
   using Names = std::vector<std::string>;
+  using Execute = std::function<std::string(const std::string& statement, Names* rows)>;
+
+  static constexpr int kJobsMax = 16;
 
   // Returns the first field of each row.
   virtual Names query(const std::string& statement) = 0;
@@ -46,6 +52,11 @@ class Planner {
   [[nodiscard]] std::string execute(const std::string& statement) { return execute(statement, nullptr); }
   // Takes a lock that lasts as long as the session, so it outlasts a cancelled action whose statement is still running.
   [[nodiscard]] virtual bool try_lock() = 0;
+  // Opens a further session, numbered from 1, and returns its `execute`. try_lock fails in other actions while that session lasts. Runs in
+  // the thread that uses the session. Throws ConnectorError if the server refuses it.
+  [[nodiscard]] virtual Execute open_session(int number) = 0;
+  // Announces the calls of `read`.
+  virtual void expect_tables(const std::vector<TableName>& /*names*/) {}
   // The statement that gives another session the settings that the plan assumes.
   [[nodiscard]] virtual std::string_view session_settings() const = 0;
   // Completes the name. Throws RecordError if there is no such table.
@@ -81,6 +92,8 @@ class Planner {
   [[nodiscard]] const Table& source() const { return work_.source; }
   [[nodiscard]] Table& target() { return work_.target; }
   [[nodiscard]] const TableName& target_name() const { return work_.name; }
+  // As --type names the table.
+  [[nodiscard]] const std::string& source_label() const { return work_.source_label; }
   // Null if the target has no such column, or computes it.
   [[nodiscard]] Column* target_column(const Column& source);
   // Whether an earlier plan has tested the rows, and has put each conversion into `wanted_type`.
@@ -105,6 +118,8 @@ class Planner {
   [[nodiscard]] std::string alteration(std::string_view clauses) const;
   void alter(std::string_view clauses);
   void note(std::string reason, std::string object) { work_.notes.push_back({std::move(reason), std::move(object)}); }
+  // For a reason that applies to too many columns to list them.
+  void count_column(const std::string& reason) { ++counted_columns_[reason]; }
   void note_default(const Column& source);
   void record_conversion(const Column& source, const std::string& type);
   // Plans a check that stands in for a property of the source's type. `condition` is SQL.
@@ -129,6 +144,7 @@ class Planner {
   // The state of one table of the request.
   struct Work {
     TableName name = {};
+    std::string source_label = {};
     bool decided = false;
     Table source = {};
     Table target = {};
@@ -141,10 +157,13 @@ class Planner {
     std::vector<Note> notes = {};
     std::vector<Note> database_notes = {};
     std::string conversions = {};  // the members of a JSON object
+    Names problems = {};           // one for each statement that has run; empty for success
+    std::string response = {};     // once it is known
   };
 
   // planner.cpp
-  [[nodiscard]] std::string run_table(JsonValue item);
+  // Returns the response, or nothing if the statements are left to run_in_parallel.
+  [[nodiscard]] std::string run_table(JsonValue item, bool is_last);
   // Empty if it is not known.
   [[nodiscard]] std::string find_job();
   [[nodiscard]] bool acquire_lock();
@@ -154,8 +173,14 @@ class Planner {
   void plan_definition();
   void plan_sequences(bool advance);
   [[nodiscard]] Names name_choices(const Named& object) const;
-  [[nodiscard]] std::string run_statement(const Statement& statement);
   [[nodiscard]] std::string response();
+
+  // execution.cpp
+  [[nodiscard]] Execute own_session();
+  [[nodiscard]] static std::string run_statement(const Statement& statement, const Execute& session);
+  void run_statements(Work& work, const Execute& session);
+  [[nodiscard]] bool may_run_in_parallel() const;
+  void run_in_parallel(std::vector<Work>& tables);
 
   // constraints.cpp
   // Replaces the columns and expressions of `from` by those of the target.
@@ -191,6 +216,10 @@ class Planner {
   bool live_ = false;
   bool defers_validation_ = false;
   bool has_lock_ = false;
+  int jobs_ = 1;
+  std::mutex shared_statement_mutex_;
+  std::set<std::string> pending_names_;  // unique in the schema, and chosen for statements that have not run yet
+  std::map<std::string, std::size_t> counted_columns_;
   std::map<std::pair<std::string, std::string>, std::pair<TableName, Table>> parents_;  // by their names at the source
   Work work_;
 };

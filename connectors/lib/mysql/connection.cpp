@@ -278,7 +278,9 @@ std::vector<Connection::Result> Connection::query_until_error(std::span<const st
       if (mysql_more_results(handle_.get()) != 0)
         throw ConnectorError("mysql.connection", "the server sent more results than the request had statements");
     }
-  } catch (const ServerError&) {
+  } catch (const ServerError& error) {
+    // The server has rolled the transaction back, which no caller may overlook.
+    if (error.number() == ER_LOCK_DEADLOCK) throw;
     results.push_back({.error = std::current_exception()});
   } catch (const RecordError&) {
     results.push_back({.error = std::current_exception()});

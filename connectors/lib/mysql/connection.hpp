@@ -140,7 +140,7 @@ class Connection {
   // The server refuses a second statement in the text.
   Rows query(std::string_view sql);
   // Sends statements together, in as few requests as the limits allow. None runs after one has failed, so only the last result can have an
-  // error. The statements must have no SQL from outside, only quoted names and literals.
+  // error. A deadlock is thrown. The statements must have no SQL from outside, only quoted names and literals.
   [[nodiscard]] std::vector<Result> query_until_error(std::span<const std::string> statements);
   // The same, but throws that error.
   std::vector<Result> query_together(const Statements& statements);
@@ -173,12 +173,15 @@ class Connection {
   void interrupt() const { watch_->interrupt(); }
 
   [[nodiscard]] bool is_mariadb() const { return mariadb_connection(handle_.get()) != 0; }
+  // Such as 101106 for 10.11.6.
+  [[nodiscard]] std::uint64_t server_version() const { return mysql_get_server_version(handle_.get()); }
   // The server's collation that compares bytes and does not pad.
   [[nodiscard]] std::string_view exact_collation() const { return is_mariadb() ? "utf8mb4_nopad_bin" : "utf8mb4_0900_bin"; }
   // Differs between any two running servers.
   [[nodiscard]] std::string server_identity() const { return identity_.value().at(0).at(0); }
   // Whether the server has lower_case_table_names.
   [[nodiscard]] bool folds_names() const { return folds_names_; }
+  [[nodiscard]] bool is_in_transaction() const { return (handle_->server_status & SERVER_STATUS_IN_TRANS) != 0; }
   [[nodiscard]] std::uint64_t matched_rows() const { return mysql_affected_rows(handle_.get()); }
   [[nodiscard]] std::size_t max_statement_bytes() const { return max_statement_bytes_; }
   // Whether a statement has been too large and the server's limit has been raised since. Only a new connection gets that limit.

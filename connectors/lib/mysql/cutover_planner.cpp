@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -12,6 +14,7 @@
 #include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "connectors/lib/mysql/json_numbers.hpp"
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/mysql/schema_reader.hpp"
 
 namespace sluice::mysql {
@@ -158,22 +161,23 @@ std::optional<std::string> mysql_value(const Expression& value, const std::strin
 
 class MysqlPlanner final : public cutover::Planner {
  public:
-  MysqlPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink)
-      : Planner(context, sink, cutover::Dialect::kMysql), sql_(sql) {
-    sql_.query("SET lock_wait_timeout = 30, foreign_key_checks = 1");
+  MysqlPlanner(Connection& sql, const ConnectionConfig& login, const Context& context, const cutover::SinkFacts& sink)
+      : Planner(context, sink, cutover::Dialect::kMysql), sql_(sql), login_(login) {
+    sql_.query(kSetup);
   }
 
  private:
-  Names query(const std::string& statement) override {
+  static constexpr const char* kSetup = "SET lock_wait_timeout = 30, foreign_key_checks = 1";
+
+  static Names query_in(Connection& sql, const std::string& statement) {
     Names fields;
-    for (const auto& row : sql_.query(statement)) fields.push_back(row.at(0));
+    for (const auto& row : sql.query(statement)) fields.push_back(row.at(0));
     return fields;
   }
 
-  using Planner::execute;
-  std::string execute(const std::string& statement, Names* rows) override {
+  static std::string execute_in(Connection& sql, const std::string& statement, Names* rows) {
     try {
-      Names found = query(statement);
+      Names found = query_in(sql, statement);
       if (rows != nullptr) *rows = std::move(found);
       return "";
     } catch (const ServerError& error) {
@@ -181,10 +185,32 @@ class MysqlPlanner final : public cutover::Planner {
     }
   }
 
+  using Planner::execute;
+  Names query(const std::string& statement) override { return query_in(sql_, statement); }
+  std::string execute(const std::string& statement, Names* rows) override { return execute_in(sql_, statement, rows); }
+
+  [[nodiscard]] std::string lock_name(int session) const {
+    return fmt::format("CONCAT('sluice_cutover_', MD5(CONCAT(DATABASE(), {})), '{}')", literal(context().connector_key()),
+                       session == 0 ? "" : std::to_string(session));
+  }
+
   bool try_lock() override {
-    return query(fmt::format("SELECT GET_LOCK(CONCAT('sluice_cutover_', MD5(CONCAT(DATABASE(), {}))), 0)",
-                             literal(context().connector_key())))
-               .at(0) == "1";
+    std::string statement = fmt::format("SELECT GET_LOCK({}, 0)", lock_name(0));
+    for (int session = 1; session < kJobsMax; ++session) statement += fmt::format(" AND IS_FREE_LOCK({})", lock_name(session));
+    return query(statement).at(0) == "1";
+  }
+
+  Execute open_session(int number) override {
+    const auto sql = std::make_shared<Connection>(login_, context());
+    sql->query_together({kSetup, fmt::format("DO GET_LOCK({}, 0)", lock_name(number))});
+    return [sql](const std::string& statement, Names* rows) { return execute_in(*sql, statement, rows); };
+  }
+
+  void expect_tables(const std::vector<cutover::TableName>& names) override {
+    std::vector<Statements> groups;
+    groups.reserve(names.size());
+    for (const cutover::TableName& table : names) groups.push_back(schema_queries(sql_, table.name));
+    ahead_.emplace(sql_, groups);
   }
 
   // Without NO_AUTO_VALUE_ON_ZERO, adding AUTO_INCREMENT renumbers a row whose key is 0.
@@ -228,6 +254,7 @@ class MysqlPlanner final : public cutover::Planner {
 
   [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
   [[nodiscard]] std::string definition(const cutover::Column& column) const;
+  [[nodiscard]] bool has_collation(const std::string& collation);
   [[nodiscard]] bool misreads_json(const std::string& column);
   void override_type(const cutover::Column& source, cutover::Column& target);
   void read_uncertain_labels(const cutover::Column& source, cutover::Column& target);
@@ -237,7 +264,17 @@ class MysqlPlanner final : public cutover::Planner {
   void plan_properties(const cutover::Column& source, const cutover::Column& target);
 
   Connection& sql_;
+  const ConnectionConfig& login_;
+  std::optional<ReadAhead> ahead_;
+  std::map<std::string, bool> collations_;  // whether the server has them
 };
+
+bool MysqlPlanner::has_collation(const std::string& collation) {
+  if (const auto known = collations_.find(collation); known != collations_.end()) return known->second;
+  const std::string character_set = collation.substr(0, collation.find('_'));
+  return collations_[collation] =
+             execute(fmt::format("SELECT CONVERT('' USING {}) COLLATE {}", name(character_set), name(collation))).empty();
+}
 
 std::string MysqlPlanner::definition(const cutover::Column& column) const {
   std::string text = fmt::format("{} {}", name(column.name), column.type);
@@ -323,10 +360,7 @@ void MysqlPlanner::restore_type(const cutover::Column& source, cutover::Column& 
   if (!is_sinks_text || source.collation.empty()) return;
   // MySQL and MariaDB have different default collations.
   for (const std::string& collation : {source.collation, std::string(source.collation.ends_with("_ci") ? "utf8mb4_unicode_520_ci" : "")}) {
-    if (collation.empty() ||
-        !execute(fmt::format("SELECT CONVERT('' USING {}) COLLATE {}", name(collation.substr(0, collation.find('_'))), name(collation)))
-             .empty())
-      continue;
+    if (collation.empty() || !has_collation(collation)) continue;
     target.collation = collation;
     break;
   }
@@ -505,8 +539,9 @@ cutover::Statement MysqlPlanner::create_index(const Index& index) {
 
 }  // namespace
 
-std::string cut_over(Connection& sql, const Context& context, const ActionRequest& request, const cutover::SinkFacts& sink) {
-  return MysqlPlanner(sql, context, sink).run(request);
+std::string cut_over(Connection& sql, const ConnectionConfig& login, const Context& context, const ActionRequest& request,
+                     const cutover::SinkFacts& sink) {
+  return MysqlPlanner(sql, login, context, sink).run(request);
 }
 
 }  // namespace sluice::mysql

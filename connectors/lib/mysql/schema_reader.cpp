@@ -16,6 +16,7 @@
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/cutover/translator.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/mysql/value_survey.hpp"
 
 namespace sluice::mysql {
@@ -23,6 +24,7 @@ namespace {
 
 using cutover::Token, cutover::Tokens;
 
+constexpr const char* kDefaultCollations = "SELECT character_set_name, default_collate_name FROM information_schema.character_sets";
 constexpr const char* kLostCharacters = "The server prints `?` for some characters, so the value is not certain";
 
 std::int64_t number_of(const Token& token) {
@@ -95,9 +97,10 @@ class TableReader {
   }
 
   std::string default_collation(const std::string& character_set) {
-    const auto rows = sql_.query("SELECT default_collate_name FROM information_schema.character_sets WHERE character_set_name = " +
-                                 sql_.literal(character_set));
-    return rows.empty() ? "" : rows[0].at(0);
+    for (const auto& row : sql_.query(kDefaultCollations)) {
+      if (row.at(0) == character_set) return row.at(1);
+    }
+    return "";
   }
 
   void read_type(Tokens& in, cutover::Column& column) {
@@ -227,21 +230,41 @@ bool has_privilege(const Connection::Rows& grants, std::string_view privilege, c
 // The server hides an object from a user who has no privilege on it.
 void read_database(Connection& sql, std::vector<cutover::Note>& notes) {
   // A UNION of these names fails with lower_case_table_names, which gives some of them an explicit collation.
+  Statements queries{"SHOW GRANTS", "SELECT DATABASE()"};
+  std::vector<std::pair<const char*, std::size_t>> lists;
   const auto list = [&](const char* reason, const char* column, const char* rows) {
-    for (const auto& row : sql.query(fmt::format("SELECT {} FROM information_schema.{} ORDER BY 1", column, rows)))
-      notes.push_back({reason, row.at(0)});
+    lists.emplace_back(reason, queries.size());
+    queries.push_back(fmt::format("SELECT {} FROM information_schema.{} ORDER BY 1", column, rows));
   };
   list("Events are not translated", "event_name", "events WHERE event_schema = DATABASE()");
   list("No column takes its values from the sequence", "table_name", "tables WHERE table_schema = DATABASE() AND table_type = 'SEQUENCE'");
   list("Routines are not translated", "routine_name", "routines WHERE routine_schema = DATABASE()");
   list("Views are not translated", "table_name", "tables WHERE table_schema = DATABASE() AND table_type = 'VIEW'");
-  const Connection::Rows grants = sql.query("SHOW GRANTS");
-  const std::string database = sql.query("SELECT DATABASE()").at(0).at(0);
+  const std::vector<Connection::Result> results = sql.query_together(queries);
+  for (const auto& [reason, index] : lists) {
+    for (const auto& row : results[index].rows) notes.push_back({reason, row.at(0)});
+  }
+  const Connection::Rows& grants = results[0].rows;
+  const std::string& database = results[1].rows.at(0).at(0);
   for (const auto& [privilege, objects] :
        {std::pair("TRIGGER", "triggers"), std::pair("EXECUTE", "routines"), std::pair("EVENT", "events")}) {
     if (has_privilege(grants, privilege, database)) continue;
     notes.push_back({"The source's user cannot see whether these exist", fmt::format("{} of {} (needs {})", objects, database, privilege)});
   }
+}
+
+std::string visible_columns_query(const std::string& table) {
+  return "SHOW COLUMNS FROM " + quote_name(table);
+}
+
+// For the leading tables that share a database. ValueSurvey asks the first two.
+std::vector<Statements> queries_of_database(const Connection& sql, std::span<const CapturedTable> tables) {
+  std::vector<Statements> groups(1, Statements{"SELECT DATABASE()", "SHOW TABLES"});
+  for (const CapturedTable& table : tables) {
+    if (table.database != tables.front().database) break;
+    groups.emplace_back(schema_queries(sql, table.name)).push_back(visible_columns_query(table.name));
+  }
+  return groups;
 }
 
 }  // namespace
@@ -250,10 +273,18 @@ cutover::Table parse_create_table(Connection& sql, const std::string& name, std:
   return TableReader(sql, name).run(statement);
 }
 
+Statements schema_queries(const Connection& sql, const std::string& name) {
+  return {kDefaultCollations, "SHOW CREATE TABLE " + quote_name(name),
+          "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND event_object_table = " +
+              sql.literal(name) + " ORDER BY 1"};
+}
+
 cutover::Table read_schema(Connection& sql, const std::string& name, bool with_database) {
+  const Statements queries = schema_queries(sql, name);
+  const ReadAhead ahead(sql, queries);
   std::string create;
   try {
-    create = sql.query("SHOW CREATE TABLE " + quote_name(name)).at(0).at(1);
+    create = sql.query(queries[1]).at(0).at(1);
   } catch (const ServerError& error) {
     if (error.number() == ER_NO_SUCH_TABLE) compare::reject_request(fmt::format("there is no table {}", name));
     if (error.number() != ER_TABLEACCESS_DENIED_ERROR) throw;
@@ -261,28 +292,42 @@ cutover::Table read_schema(Connection& sql, const std::string& name, bool with_d
                       {.hint = fmt::format("Run GRANT REFERENCES ON {} TO the connector's user. It reveals no rows.", quote_name(name))});
   }
   cutover::Table table = parse_create_table(sql, name, create);
-  for (const auto& row :
-       sql.query("SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND event_object_table = " +
-                 sql.literal(name) + " ORDER BY 1")) {
+  for (const auto& row : sql.query(queries[2])) {
     table.notes.push_back({"Triggers and rules are not translated", "trigger " + row.at(0)});
   }
   if (with_database) read_database(sql, table.database_notes);
   return table;
 }
 
-std::string describe_schema(Connection& sql, const Context& context, const ActionRequest& request, const compare::OpenTable& open,
+std::string describe_schema(Connection& sql, const Context& context, const ActionRequest& request, const FindTable& find,
                             const std::string& main_database) {
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
+  std::vector<CapturedTable> tables;
+  cutover::for_each_table(arguments, [&](JsonValue item) {
+    tables.push_back(find(compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")));
+  });
   ValueSurvey survey(sql, context);
+  std::optional<ReadAhead> ahead;
+  std::size_t next = 0;
   return cutover::respond_to_tables(arguments, [&](JsonValue item) {
-    const std::string schema = compare::text_argument(item["schema"], "schema");
-    const auto compared = open(schema, compare::text_argument(item["name"], "name"));
+    const std::string schema(item["schema"].text());
+    const CapturedTable& found = tables[next];
+    if (next == 0 || tables[next - 1].database != found.database) {
+      ahead.reset();
+      // MySQL caches AUTO_INCREMENT. MariaDB skips the comment.
+      sql.query("SET lock_wait_timeout = 10 /*!80003 , information_schema_stats_expiry = 0 */");
+      sql.query("USE " + quote_name(found.database));
+      ahead.emplace(sql, queries_of_database(sql, std::span(tables).subspan(next)));
+    }
+    ++next;
+    cutover::Table table = read_schema(sql, found.name, item["with_database"].as_bool().value_or(false));
     std::set<std::string> captured;
-    for (const compare::Column& column : compared->columns()) captured.insert(column.name);
-    cutover::Table table = read_schema(sql, compared->name(), item["with_database"].as_bool().value_or(false));
+    for (const auto& row : sql.query(visible_columns_query(found.name))) {
+      if (!found.hides || !found.hides(row.at(0))) captured.insert(row.at(0));
+    }
     table.keep_columns(captured);
-    if (arguments["survey"].as_bool().value_or(false) || item["survey"].as_bool().value_or(false)) survey.add_to(table, compared->name());
+    if (arguments["survey"].as_bool().value_or(false) || item["survey"].as_bool().value_or(false)) survey.add_to(table, found.name);
     for (cutover::ForeignKey& key : table.foreign_keys) {
       if (key.parent_schema.empty()) key.parent_schema = schema;
       if (key.parent_schema == main_database) key.parent_schema.clear();

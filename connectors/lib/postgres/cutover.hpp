@@ -12,6 +12,7 @@ namespace sluice::postgres {
 // Runs cutover::kSchema.
 [[nodiscard]] std::string describe_schema(Connection& sql, const ActionRequest& request, const compare::OpenTable& open);
 // Runs cutover::kCutOver.
-[[nodiscard]] std::string cut_over(Connection& sql, const Context& context, const ActionRequest& request, const cutover::SinkFacts& sink);
+[[nodiscard]] std::string cut_over(Connection& sql, const ConnectionConfig& login, const Context& context, const ActionRequest& request,
+                                   const cutover::SinkFacts& sink);
 
 }  // namespace sluice::postgres

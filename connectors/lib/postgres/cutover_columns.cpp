@@ -45,6 +45,12 @@ std::string usual_column_name(const std::string& name) {
   return std::string(stored_column_name(is_system_column(lower) ? name : lower));
 }
 
+// A wildcard replaces each character that --type or a shell would interpret.
+std::string as_type_pattern(std::string name) {
+  std::ranges::replace_if(name, [](char c) { return sql::has_character(R"('\[*:)", c); }, '?');
+  return name;
+}
+
 }  // namespace
 
 // to_regtype accepts only a type name, so the second statement is safe.
@@ -166,6 +172,19 @@ std::string CutoverPlanner::new_default(const cutover::Column& source, const cut
   return "";
 }
 
+// Nearly every text column of MySQL ignores case. An application looks rows up by those with a unique index.
+void CutoverPlanner::note_ignored_case(const cutover::Column& source) {
+  const bool is_unique = std::ranges::any_of(this->source().indexes, [&](const cutover::Index& index) {
+    return index.unique && std::ranges::count(index.parts, source.name, &cutover::IndexPart::column) > 0;
+  });
+  if (!is_unique) return count_column("Text without a unique index ignores case at the source, but not at the target");
+  const std::string rule = fmt::format("{}.{}=citext", as_type_pattern(source_label()), as_type_pattern(source.name));
+  note(
+      "A unique index ignores case at the source, but not at the target. To keep that, run CREATE EXTENSION citext there and pass the "
+      "option",
+      fmt::format("{} (--type '{}')", source.name, rule));
+}
+
 void CutoverPlanner::plan_properties(const cutover::Column& source, const cutover::Column& target) {
   if (!cutover::is_text_type(target.type) || target.type == "enum") return;
   if (!source.labels.empty()) {
@@ -175,7 +194,7 @@ void CutoverPlanner::plan_properties(const cutover::Column& source, const cutove
                                     : fmt::format("{} IN ({})", name(target.name), labels));
     if (source.type == "enum") note("The labels of an enum are checked, but sort as text", source.name);
   } else if (from_mysql() && source.collation.ends_with("_ci") && target.collation.empty()) {
-    note("Comparisons and unique indexes ignore case at the source, but not at the target", source.name);
+    note_ignored_case(source);
   } else if (!from_mysql() && !source.collation.empty() && source.collation != target.collation) {
     note("The target's column has another collation", fmt::format("{} COLLATE {}", source.name, source.collation));
   }
@@ -217,10 +236,10 @@ void CutoverPlanner::plan_update_time(const cutover::Column& source, const cutov
   const std::string body = fmt::format(
       "BEGIN IF NEW.{0} IS NOT DISTINCT FROM OLD.{0} AND NEW *<> OLD THEN NEW.{0} := statement_timestamp(); END IF; RETURN NEW; END",
       name(target.name));
-  add(
-      fmt::format("CREATE OR REPLACE FUNCTION {0}() RETURNS trigger LANGUAGE plpgsql AS {1};\n"
-                  "CREATE TRIGGER {2} BEFORE UPDATE ON {3} FOR EACH ROW EXECUTE FUNCTION {0}()",
-                  name({target_name().schema, own}), literal(body), name(own), name(target_name())));
+  add(cutover::Statement{.steps = {fmt::format("CREATE OR REPLACE FUNCTION {0}() RETURNS trigger LANGUAGE plpgsql AS {1};\n"
+                                               "CREATE TRIGGER {2} BEFORE UPDATE ON {3} FOR EACH ROW EXECUTE FUNCTION {0}()",
+                                               name({target_name().schema, own}), literal(body), name(own), name(target_name()))},
+                         .is_shared = true});
 }
 
 // One statement rewrites the table at most once.

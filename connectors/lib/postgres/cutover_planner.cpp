@@ -36,35 +36,54 @@ bool is_ahead(const Sequence& source, const Sequence& target) {
   return (source.last_value > target.last_value) == (source.increment > 0);
 }
 
-}  // namespace
+constexpr const char* kCutoverSetup = "SET lock_timeout = '30s'; SET statement_timeout = 0; SET row_security = off; SET jit = off";
 
-CutoverPlanner::CutoverPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink)
-    : Planner(context, sink, cutover::Dialect::kPostgres), sql_(sql) {
-  current_schema_ = sql_.query(
-                            "SET lock_timeout = '30s'; SET statement_timeout = 0; SET row_security = off; SET jit = off;"
-                            "SELECT coalesce(current_schema(), 'public')")
-                        .text(0, 0);
-}
-
-CutoverPlanner::Names CutoverPlanner::query(const std::string& statement) {
-  const Rows rows = sql_.query(statement);
-  Names fields;
+std::vector<std::string> first_fields(const Rows& rows) {
+  std::vector<std::string> fields;
+  fields.reserve(static_cast<std::size_t>(rows.size()));
   for (int i = 0; i < rows.size(); ++i) fields.push_back(rows.text(i, 0));
   return fields;
 }
 
-std::string CutoverPlanner::execute(const std::string& statement, Names* rows) {
+std::string execute_planned(Connection& sql, const std::string& statement, std::vector<std::string>* rows) {
   try {
-    Names found = query(statement);
-    if (rows != nullptr) *rows = std::move(found);
+    const Rows found = sql.query(statement);
+    if (rows != nullptr) *rows = first_fields(found);
     return "";
   } catch (const SqlError& error) {
     return error.what();
   }
 }
 
+}  // namespace
+
+CutoverPlanner::CutoverPlanner(Connection& sql, const ConnectionConfig& login, const Context& context, const cutover::SinkFacts& sink)
+    : Planner(context, sink, cutover::Dialect::kPostgres), sql_(sql), login_(login) {
+  current_schema_ = sql_.query(fmt::format("{}; SELECT coalesce(current_schema(), 'public')", kCutoverSetup)).text(0, 0);
+}
+
+CutoverPlanner::Names CutoverPlanner::query(const std::string& statement) {
+  return first_fields(sql_.query(statement));
+}
+
+std::string CutoverPlanner::execute(const std::string& statement, Names* rows) {
+  return execute_planned(sql_, statement, rows);
+}
+
 bool CutoverPlanner::try_lock() {
-  return sql_.query("SELECT pg_try_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context().connector_key())}).flag(0, 0);
+  return sql_
+      .query(
+          "SELECT pg_try_advisory_lock(hashtext('sluice_cutover ' || $1)) AND pg_try_advisory_xact_lock(hashtext('sluice_cutover_job ' || "
+          "$1))",
+          {std::string(context().connector_key())})
+      .flag(0, 0);
+}
+
+CutoverPlanner::Execute CutoverPlanner::open_session(int /*number*/) {
+  const auto sql = std::make_shared<Connection>(login_, context());
+  sql->query(fmt::format("{}; SELECT pg_advisory_lock_shared(hashtext('sluice_cutover_job ' || {}))", kCutoverSetup,
+                         literal(context().connector_key())));
+  return [sql](const std::string& statement, Names* rows) { return execute_planned(*sql, statement, rows); };
 }
 
 void CutoverPlanner::complete(cutover::TableName& table) {
@@ -234,8 +253,9 @@ cutover::Statement CutoverPlanner::create_index(const Index& index) {
   return statement;
 }
 
-std::string cut_over(Connection& sql, const Context& context, const ActionRequest& request, const cutover::SinkFacts& sink) {
-  return CutoverPlanner(sql, context, sink).run(request);
+std::string cut_over(Connection& sql, const ConnectionConfig& login, const Context& context, const ActionRequest& request,
+                     const cutover::SinkFacts& sink) {
+  return CutoverPlanner(sql, login, context, sink).run(request);
 }
 
 }  // namespace sluice::postgres

@@ -11,7 +11,7 @@ namespace sluice::postgres {
 // The SQL of a cut-over into PostgreSQL.
 class CutoverPlanner final : public cutover::Planner {
  public:
-  CutoverPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink);
+  CutoverPlanner(Connection& sql, const ConnectionConfig& login, const Context& context, const cutover::SinkFacts& sink);
 
  private:
   using Planner::execute;
@@ -20,6 +20,7 @@ class CutoverPlanner final : public cutover::Planner {
   Names query(const std::string& statement) override;
   std::string execute(const std::string& statement, Names* rows) override;
   bool try_lock() override;
+  Execute open_session(int number) override;
   [[nodiscard]] std::string_view session_settings() const override { return "SET TimeZone = UTC"; }
   void complete(cutover::TableName& table);
   cutover::Table read(cutover::TableName& table, bool with_database) override;
@@ -52,10 +53,12 @@ class CutoverPlanner final : public cutover::Planner {
   std::string new_type(const cutover::Column& source, const cutover::Column& target);
   std::string new_default(const cutover::Column& source, const cutover::Column& target);
   void note_differences(const cutover::Column& source, const cutover::Column& target);
+  void note_ignored_case(const cutover::Column& source);
   void plan_properties(const cutover::Column& source, const cutover::Column& target);
   void plan_update_time(const cutover::Column& source, const cutover::Column& target);
 
   Connection& sql_;
+  const ConnectionConfig& login_;
   std::uint64_t tests_deadline_ = 0;
   std::string current_schema_;
 };

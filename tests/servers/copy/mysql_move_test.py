@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice copy --with-schema` with MySQL at one end or both. Each server's own queries judge the result."""
 import json
+import re
 import signal
 
 import pymysql
@@ -95,6 +96,21 @@ class FromPostgres:
 
 
 class IntoMariadb(FromPostgres, MysqlMoveCase):
+    def test_a_nul_character_names_its_row_and_a_cure(self):
+        self.my(r"CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (4242, 'a\0b')")
+        self.assertRegex(self.finish(self.start(self.url, NEW, "--with-schema"), 1)[1], "(?s)row with id = 4242.*--destination-option replace_nul=")
+        self.copy(self.url, NEW, "--with-schema", "--destination-option", "replace_nul=true")
+        self.assertEqual(self.new("SELECT v FROM t ORDER BY id"), "a\na\u2400b")
+
+    def test_only_unique_columns_that_ignore_case_are_listed_and_their_option_works(self):
+        self.my("CREATE TABLE Users (id int PRIMARY KEY, email varchar(40) UNIQUE, bio text); CREATE TABLE notes (a text, b text, n int, KEY (n));"
+                "INSERT INTO Users VALUES (1, 'Ann@x', '')")
+        objects = sorted(note["object"] for note in self.copy(self.url, NEW, "--with-schema")["not_carried_over"])
+        self.assertEqual(objects, ["3 columns", "email (--type 'Users.email=citext')"])
+        self.new("CREATE EXTENSION citext")
+        self.copy(self.url, NEW, "--with-schema", "--replace", "--type", re.search("'(.*)'", objects[1])[1])
+        self.assertEqual(self.new("SELECT id FROM users WHERE email = 'ann@x'"), "1")
+
     def test_a_fresh_start_describes_a_table_that_its_publication_lacks(self):
         self.old("CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1); CREATE TABLE unselected (id int PRIMARY KEY)")
         command = (OLD, self.url, "--table", "notes")

@@ -59,6 +59,20 @@ TEST(MysqlSink, TwoInstancesApplyEachOffsetOnce) {
   EXPECT_EQ(table.stored(), (Lines{"a", "b", "c"}));
 }
 
+TEST(MysqlSink, OnlyAListOfStatementsCanHaveSeveral) {
+  const testing::TestHost host;
+  const Context context(host.table());
+  Connection sql(parse_config<Settings>(testing::adapter_variable("SLUICE_TEST_CONFIG")), context);
+  EXPECT_THROW(sql.query("SELECT 1; SELECT 2"), mysql::ServerError);
+  EXPECT_EQ(sql.query_until_error(Lines{"SET @n = 1", "SELECT missing", "SET @n = 2"}).size(), 2U);
+  EXPECT_THROW(sql.open_cursor("SELECT 1; SELECT 2"), mysql::ServerError);
+  EXPECT_EQ(sql.query("SELECT @n, ';'").at(0), (Lines{"1", ";"}));
+  sql.open_cursors(Lines{"SELECT 1", "SELECT 2", "SELECT 3"});
+  sql.open_cursor("SELECT 2");
+  EXPECT_EQ(sql.next_row().front(), "2");
+  EXPECT_EQ(sql.query("SELECT 4").at(0), Lines{"4"});
+}
+
 TEST(MysqlSink, StatementTimesOutWithoutACancel) {
   auto settings = parse_config<Settings>(testing::adapter_variable("SLUICE_TEST_CONFIG"));
   settings.timeout = std::chrono::seconds(1);

@@ -160,7 +160,7 @@ class Cutover(unittest.TestCase):
         self.assertEqual([row["sql"] for row in report["statements"] if row["result"] != "done"], [])
         self.assertEqual([row["sql"] for row in report["statements"] if row["sql"] not in printed and "VALIDATE" not in row["sql"]], [])
         self.assert_left_out(report, "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "words", "lucky", "twice",
-                             "stars", "rating", "code", "title", "story", "motto")
+                             "stars", "rating", "code", "3 columns")
         types = job.target.columns("film") | job.target.columns("shop")
         self.assertEqual([types[name] for name in ("active", "stars", "token", "opened")], ["boolean", "smallint", "uuid", "timestamp with time zone"])
         self.assertEqual(job.target.value("SELECT count(*) FROM pg_indexes WHERE tablename = 'film'"), 6)

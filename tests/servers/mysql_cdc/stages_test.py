@@ -112,6 +112,13 @@ class IntoPostgres(StagesCase):
         with self.assertRaisesRegex(psycopg2.Error, "unique constraint"):
             job.target("INSERT INTO Customer (eMail) VALUES ('d')")
 
+    def test_several_connections_build_tables_that_share_names_and_a_function(self):
+        names = [f"t{n}" for n in range(8)]
+        job = self.idle_job("".join(f"CREATE TABLE {name} (id INT, at DATETIME ON UPDATE NOW(), KEY by_id (id));" for name in names), *names)
+        self.apply("create")
+        self.apply("table", jobs=4)
+        self.assertEqual(job.target("SELECT (SELECT count(*) FROM pg_indexes WHERE indexname LIKE '%by_id'), count(*) FROM pg_trigger"), [(8, 8)])
+
     def test_other_types_and_names_are_those_of_the_sink(self):
         columns = ", ".join(f"c{number} {kind}" for number, kind in enumerate(EVERY_TYPE))
         job = self.idle_job(f"""CREATE TABLE made ({columns}); CREATE TABLE plain LIKE made; CREATE TABLE Twin (XMin INT); CREATE TABLE twin (a INT);

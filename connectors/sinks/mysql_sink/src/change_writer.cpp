@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
@@ -38,10 +39,28 @@ ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Cont
   folds_names_ = sql.folds_names();
 }
 
-const Table& ChangeWriter::table(std::string_view name) {
-  if (const auto found = tables_.find(name); found != tables_.end()) return found->second;
-  check_name(name);
-  return tables_.try_emplace(std::string(name), sql_, name).first->second;
+const Table& ChangeWriter::table(std::string_view name, Connection& catalog) {
+  auto found = tables_.find(name);
+  if (found == tables_.end()) {
+    check_name(name);
+    found = tables_.try_emplace(std::string(name), catalog, name).first;
+  }
+  used_.insert(&found->second);
+  return found->second;
+}
+
+void ChangeWriter::read_tables(const std::vector<std::string>& names, Connection& catalog) {
+  std::vector<mysql::Statements> groups;
+  groups.reserve(names.size());
+  for (const std::string& name : names) groups.push_back(Table::queries(catalog, name));
+  const mysql::ReadAhead ahead(catalog, groups);
+  for (const std::string& name : names) {
+    try {
+      static_cast<void>(table(name, catalog));
+    } catch (const OutcomeError&) {
+      continue;
+    }
+  }
 }
 
 std::string ChangeWriter::target_name(std::string_view schema, std::string_view table) {
@@ -61,9 +80,13 @@ void ChangeWriter::check_name(std::string_view name) const {
   }
 }
 
+bool ChangeWriter::exists(std::string_view name) {
+  return knows(name) || TableState::read(sql_, name);
+}
+
 bool ChangeWriter::is_reserved(std::string_view table_name, std::string_view field) {
   if (!sql::is_innodb_column(field)) return false;
-  if (!tables_.contains(table_name) && !TableState::read(sql_, table_name)) return true;
+  if (!exists(table_name)) return true;
   return !table(table_name).definitions().contains(lower_case(field));
 }
 
@@ -129,7 +152,32 @@ void ChangeWriter::write(const Table& table, RowChange& change, const TableSchem
 
 void ChangeWriter::forget() {
   fits_.clear();
+  used_.clear();
   tables_.clear();
+}
+
+void ChangeWriter::forget(const std::string& name, std::string_view checksum) {
+  const auto found = tables_.find(name);
+  if (found == tables_.end() || definition_checksum(found->second.create_statement()) == checksum) return;
+  flush();
+  fits_.erase(&found->second);
+  used_.erase(&found->second);
+  tables_.erase(found);
+}
+
+void ChangeWriter::forget_outdated() {
+  std::vector<std::string> used;
+  std::vector<std::string> unused;
+  mysql::Statements queries;
+  for (const auto& [name, table] : tables_) {
+    (used_.contains(&table) ? used : unused).push_back(name);
+    if (used_.contains(&table)) queries.push_back("SHOW CREATE TABLE " + table.quoted());
+  }
+  const std::vector<Connection::Result> results = sql_.query_until_error(queries);
+  if (!results.empty() && results.back().error) return forget();
+  for (const std::string& name : unused) forget(name);
+  for (std::size_t i = 0; i < used.size(); ++i) forget(used[i], definition_checksum(results[i].rows.at(0).at(1)));
+  used_.clear();
 }
 
 void ChangeWriter::warn_about_collation(const Table& table) const {

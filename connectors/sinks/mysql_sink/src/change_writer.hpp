@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,7 +25,12 @@ class ChangeWriter {
   ChangeWriter(Connection& sql, const Settings& settings, const Context& context);
 
   // The reference is valid until forget.
-  [[nodiscard]] const Table& table(std::string_view name);
+  [[nodiscard]] const Table& table(std::string_view name) { return table(name, sql_); }
+  [[nodiscard]] const Table& table(std::string_view name, Connection& catalog);
+  // Reads the definitions together. A table's error is left to `table`.
+  void read_tables(const std::vector<std::string>& names, Connection& catalog);
+  [[nodiscard]] bool knows(std::string_view name) const { return tables_.contains(name); }
+  [[nodiscard]] bool exists(std::string_view name);
   // The name of an event's target. `table` is the configured table, or else the event's.
   [[nodiscard]] std::string target_name(std::string_view schema, std::string_view table);
   // Throws RecordError for the sink's own tables and for impossible names.
@@ -38,10 +44,16 @@ class ChangeWriter {
   // Both functions throw sql::RepeatTransaction after they have rolled back to add a column of originals.
   void prepare(const Table& table, RowChange& change, const TableSchema* described = nullptr);
   void write(const Table& table, RowChange& change, const TableSchema* described = nullptr);
+  void execute(const std::string& statement) { rows_.execute(statement); }
   void flush() { rows_.flush(); }
+  std::vector<Connection::Result> flush_with(const mysql::Statements& further) { return rows_.flush_with(further); }
   void discard() { rows_.discard(); }
   // No rows may be buffered.
   void forget();
+  // Forgets a table unless its definition has this checksum. Writes the buffered rows first if it does.
+  void forget(const std::string& name, std::string_view checksum = {});
+  // Forgets the tables that have changed, or have not been used since the last call. No rows may be buffered.
+  void forget_outdated();
 
  private:
   void find_columns(const Table& table, std::vector<Field>& fields) const;
@@ -59,6 +71,7 @@ class ChangeWriter {
   bool folds_names_ = false;  // lower_case_table_names
   std::map<std::string, std::string> folded_names_;
   std::map<std::string, Table, std::less<>> tables_;
+  std::set<const Table*> used_;
   std::map<const Table*, std::map<std::string, ValueFit, std::less<>>> fits_;  // by RowChange::source_columns
 };
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::mysql_sink {
@@ -21,13 +22,17 @@ void DdlConnection::require_first_use(const std::string& table) {
   if (!is_first_use(table)) throw sql::CommitFirst();
 }
 
-void DdlConnection::acquire(const std::string& table) {
+std::optional<TableState> DdlConnection::acquire(const std::string& table) {
   require_first_use(table);
   const std::uint64_t name = cdc::Fingerprint().add(settings_.database).add(table).value();
-  if (query(fmt::format("SELECT GET_LOCK('sluice_{:x}', {})", name, lock_wait_seconds_)).at(0).at(0) != "1") {
+  mysql::Statements queries = TableState::queries(connection(), table);
+  queries.insert(queries.begin(), fmt::format("SELECT GET_LOCK('sluice_{:x}', {})", name, lock_wait_seconds_));
+  const mysql::ReadAhead ahead(connection(), queries);
+  if (query(queries.front()).at(0).at(0) != "1") {
     throw ConnectorError("mysql.setup", fmt::format("another connection is altering table {}", quote_name(table)),
                          {.hint = "Wait until it has finished."});
   }
+  return TableState::read(connection(), table);
 }
 
 Connection& DdlConnection::connection() {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "settings.hpp"
+#include "table_state.hpp"
 #include "value.hpp"
 
 namespace sluice::mysql_sink {
@@ -30,8 +31,8 @@ class DdlConnection {
   // Throws CommitFirst if an earlier record has used the table.
   void require_first_use(const std::string& table);
   // Call before altering a table. Includes require_first_use. Waits for the DDL of a killed instance, which the
-  // server completes.
-  void acquire(const std::string& table);
+  // server completes. Returns the table's state after that.
+  std::optional<TableState> acquire(const std::string& table);
   // Also for reads that precede DDL, because a read in the session would block it.
   Connection::Rows query(const std::string& statement) { return connection().query(statement); }
   // For reading the definition of a table that may be altered next. MySQL keeps the lock of SHOW COLUMNS until the transaction ends.

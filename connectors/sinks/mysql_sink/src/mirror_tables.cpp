@@ -6,11 +6,13 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 
 #include <fmt/format.h>
 
 #include "bulk_dialect.hpp"
 #include "connectors/lib/mysql/private_table.hpp"
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -19,6 +21,7 @@ namespace {
 
 constexpr int kLockWaitSeconds = 10;
 constexpr int kRetryLockWaitSeconds = 1;
+constexpr std::size_t kTablesWorthAConnection = 8;  // DdlConnection::catalog may open one, in about as many round trips
 
 // Whether the body of a trigger has a statement that writes the table, or names a routine that has one. `routines` has their bodies by
 // lower-case name, and loses the ones that were searched.
@@ -49,11 +52,14 @@ bool trigger_writes(const std::string& body, std::string_view database, std::str
 MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
     : MirrorTarget(session, kDialect, settings), sql_(sql), settings_(settings), context_(context), writer_(writer) {
   if (settings.mode != Mode::kCdc) return;
-  database_ = fmt::format("[{}/{}]", sql.server_identity(), sql.query("SELECT DATABASE()").at(0).at(0));
   // The tables of a mirror advance independently, and the source has its own events for cascaded changes.
-  sql.query("SET foreign_key_checks = 0");
+  const std::vector<std::string> facts =
+      sql.query_together({"SET foreign_key_checks = 0", "SELECT DATABASE(), @@log_bin AND @@binlog_format = 'STATEMENT'"})
+          .back()
+          .rows.at(0);
+  database_ = fmt::format("[{}/{}]", sql.server_identity(), facts.at(0));
   // A transaction must see the tables that DdlConnection creates. A binary log of statements does not allow READ COMMITTED.
-  const bool logs_statements = !sql.query("SELECT 1 FROM DUAL WHERE @@log_bin AND @@binlog_format = 'STATEMENT'").empty();
+  const bool logs_statements = facts.at(1) == "1";
   sql.query(fmt::format("SET SESSION TRANSACTION ISOLATION LEVEL {}", logs_statements ? "SERIALIZABLE" : "READ COMMITTED"));
   set_lock_wait(kLockWaitSeconds);
 }
@@ -68,8 +74,40 @@ void MirrorTables::start_transaction() {
   if (settings_.mode != Mode::kCdc) return;
   ddl_.end_transaction();
   staging_.start_transaction();
+  end_records();
   set_lock_wait(kLockWaitSeconds);
   if (sql_.needs_larger_packets()) throw ConnectorError("mysql.connection", "reconnecting to use the server's new max_allowed_packet");
+}
+
+std::vector<Connection::Rows> MirrorTables::read_ahead(const std::vector<std::string>& statements,
+                                                       const std::vector<sql::UpcomingTable>& tables) {
+  std::vector<Connection::Rows> results;
+  for (Connection::Result& result : writer_.flush_with(statements)) results.push_back(std::move(result.rows));
+  std::set<std::string> names;
+  for (const sql::UpcomingTable& table : tables) names.insert(table.target.table);
+  if (names.size() < 2) return results;
+  std::vector<std::string> unknown = states_.expect(names);
+  std::erase_if(unknown, [&](const std::string& name) { return writer_.knows(name); });
+  if (unknown.size() >= kTablesWorthAConnection) writer_.read_tables(unknown, ddl_.catalog());
+  return results;
+}
+
+void MirrorTables::expect_inspections(const std::vector<TargetName>& targets) {
+  std::set<std::string> names;
+  for (const TargetName& target : targets) names.insert(target.table);
+  states_.expect(names);
+}
+
+void MirrorTables::next_record() {
+  ddl_.next_record();
+  states_.end_record();
+  is_in_record_ = true;
+}
+
+void MirrorTables::end_records() {
+  is_in_record_ = false;
+  states_.clear();
+  triggers_.reset();
 }
 
 void MirrorTables::shorten_lock_waits() {
@@ -77,6 +115,7 @@ void MirrorTables::shorten_lock_waits() {
 }
 
 void MirrorTables::committed() {
+  end_records();
   staging_.clean_up();
   indexes_.create_pending();
   ddl_.end_transaction();
@@ -96,9 +135,9 @@ bool MirrorTables::prepare_tracking() {
   try {
     for (const mysql::PrivateTable& table : tables) {
       mysql::create_private_table(sql_, table);
-      for (const std::string_view probe : {"INSERT INTO {0} SELECT * FROM {0}", "UPDATE {0} SET connector = ''", "DELETE FROM {0}"}) {
-        sql_.query(fmt::format(fmt::runtime(probe), table.name) + " WHERE FALSE");
-      }
+      sql_.query_together({fmt::format("INSERT INTO {0} SELECT * FROM {0} WHERE FALSE", table.name),
+                           fmt::format("UPDATE {} SET connector = '' WHERE FALSE", table.name),
+                           fmt::format("DELETE FROM {} WHERE FALSE", table.name)});
     }
   } catch (const mysql::ServerError& error) {
     if (error.number() != ER_TABLEACCESS_DENIED_ERROR && error.number() != ER_COLUMNACCESS_DENIED_ERROR) throw;
@@ -157,31 +196,39 @@ TargetName MirrorTables::target_of(std::string_view schema, std::string_view tab
 sql::TargetState MirrorTables::inspect(const TargetName& target) {
   writer_.check_name(target.table);
   ddl_.note_use(target.table);
-  const auto state = TableState::read(sql_, target.table);
+  if (!is_in_record_) states_.end_record();
+  const auto state = states_.read(target.table);
   const std::string revision = state ? state->revision() : "";
   if (std::exchange(revisions_[target.table], revision) != revision) {
-    writer_.flush();
-    writer_.forget();
+    forget(target, state ? state->definition : "");
     indexes_.forget(target.table);
     warn_about_triggers(target.table);
   }
   return {.identity = state ? "table" : "", .revision = revision};
 }
 
+void MirrorTables::forget(const TargetName& target, std::string_view kept_checksum) {
+  writer_.forget(target.table, kept_checksum);
+  writer_.forget(sql::staging_table(target));
+}
+
 void MirrorTables::warn_about_triggers(const std::string& table) {
-  const auto triggers =
-      sql_.query(fmt::format("SELECT trigger_name, event_object_table, action_statement, "
-                             "  event_object_table = {} AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
-                             "FROM information_schema.triggers WHERE event_object_schema = DATABASE()",
-                             sql_.literal(table)));
-  std::multimap<std::string, std::string> routines;
-  if (!triggers.empty()) {
-    for (const auto& row :
-         sql_.query("SELECT routine_name, routine_definition FROM information_schema.routines WHERE routine_schema <> 'sys'"))
-      routines.emplace(sql::lower_case(row.at(0)), row.at(1));
+  if (!triggers_) {
+    triggers_ = sql_.query(
+        "SELECT trigger_name, event_object_table, action_statement, action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
+        "FROM information_schema.triggers WHERE event_object_schema = DATABASE()");
+    routines_.clear();
+    constexpr const char* kRoutines =
+        "SELECT routine_name, routine_definition FROM information_schema.routines WHERE routine_schema <> 'sys'";
+    for (const auto& row : triggers_->empty() ? Connection::Rows() : sql_.query(kRoutines))
+      routines_.emplace(sql::lower_case(row.at(0)), row.at(1));
   }
-  const auto found = std::ranges::find_if(
-      triggers, [&](const auto& row) { return row.at(3) == "1" || trigger_writes(row.at(2), settings_.database, table, routines); });
+  const Connection::Rows& triggers = *triggers_;
+  auto unsearched = routines_;
+  const auto found = std::ranges::find_if(triggers, [&](const auto& row) {
+    const bool is_own = sql_.folds_names() ? sql::same_ignoring_case(row.at(1), table) : row.at(1) == table;
+    return (is_own && row.at(3) == "1") || trigger_writes(row.at(2), settings_.database, table, unsearched);
+  });
   if (found == triggers.end()) return context_.clear_condition("mysql.triggers", table);
   context_.set_condition({.code = "mysql.triggers",
                           .subject = table,
@@ -191,15 +238,10 @@ void MirrorTables::warn_about_triggers(const std::string& table) {
 }
 
 bool MirrorTables::is_empty(const TargetName& target) {
-  writer_.flush();
-  return sql_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
-}
-
-bool MirrorTables::has_foreign_rows(const TargetName& target, const cdc::TableInfo& /*info*/) {
-  if (inspect(target).identity.empty()) return false;
-  if (!ddl_.is_first_use(target.table)) return !is_empty(target);
-  // This record may alter the table next, which a read in the session would block.
-  return !ddl_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table))).empty();
+  const std::string select = fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(target.table));
+  // This record may alter the table next. A read in the session would block that, because it keeps its metadata lock.
+  if (is_in_record_ && ddl_.is_first_use(target.table)) return ddl_.query(select).empty();
+  return writer_.flush_with({select}).front().rows.empty();
 }
 
 void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
@@ -211,15 +253,36 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 }
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
-  writer_.flush();
-  writer_.forget();
+  forget(change.target);
   try {
-    return SchemaFollower(sql_, ddl_, settings_, writer_.exact_collation(), change).run();
+    std::string lost = SchemaFollower(sql_, ddl_, settings_, writer_.exact_collation(), change).run(states_.read(change.target.table));
+    read_followed(change);
+    return lost;
   } catch (const ConnectorError& error) {
     // The earlier events must not be held with this one, because they would not fit the table after its migration.
     if (is_table_fault(error)) ddl_.require_first_use(change.target.table);
     throw;
   }
+}
+
+void MirrorTables::read_followed(const sql::SchemaChange& change) {
+  const std::string& name = change.target.table;
+  Connection& catalog = ddl_.catalog();
+  const mysql::ReadAhead ahead(catalog, std::vector{TableState::queries(catalog, name), Table::queries(catalog, name)});
+  states_.set(name, TableState::read(catalog, name));
+  const Table& table = writer_.table(name, catalog);
+  for (sql::TrackedColumn& column : change.after) {
+    const Table::Definition* const target = table.definition(column.name);
+    column.number = target == nullptr ? 0 : target->position;
+  }
+}
+
+void MirrorTables::review_types(const TargetName& target, std::vector<mirror::LostType>& lost) {
+  MirrorTarget::review_types(target, lost);
+  std::erase_if(lost, [&](const mirror::LostType& each) {
+    const Table::Definition* const column = writer_.table(target.table).definition(each.column->name);
+    return column != nullptr && !column->collation.empty() && column->collation == each.column->details.collation;
+  });
 }
 
 std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, std::vector<std::string> names) {
@@ -241,10 +304,12 @@ std::string MirrorTables::expression_version(const TargetName& target, const std
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {
   writer_.flush();
   writer_.forget();
-  ddl_.acquire(from.table);
+  states_.clear();
+  triggers_.reset();
+  const bool exists = ddl_.acquire(from.table).has_value();
   ddl_.acquire(to.table);
   // A killed instance may have done it meanwhile.
-  if (TableState::read(sql_, from.table)) ddl_.query(fmt::format("RENAME TABLE {} TO {}", quote_name(from.table), quote_name(to.table)));
+  if (exists) ddl_.query(fmt::format("RENAME TABLE {} TO {}", quote_name(from.table), quote_name(to.table)));
 }
 
 void MirrorTables::begin_staging(const sql::TrackedTable& table) {
@@ -263,7 +328,16 @@ void MirrorTables::drop_staging(const TargetName& target) {
 }
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
-  if (options.staging) return staging_.write(target, change);
+  try {
+    options.staging ? staging_.write(target, change) : write_live(target, change);
+  } catch (const OutcomeError& error) {
+    // The error of an earlier change comes first.
+    if (is_table_fault(error)) writer_.flush();
+    throw;
+  }
+}
+
+void MirrorTables::write_live(const TargetName& target, RowChange& change) {
   if (change.match_whole_row && settings_.create_tables && !change.match.empty()) {
     std::vector<std::string> columns;
     columns.reserve(change.match.size());

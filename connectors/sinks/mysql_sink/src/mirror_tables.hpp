@@ -2,13 +2,16 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "change_writer.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "ddl_connection.hpp"
 #include "lookup_indexes.hpp"
 #include "staging.hpp"
+#include "state_cache.hpp"
 
 namespace sluice::mysql_sink {
 
@@ -20,12 +23,19 @@ class MirrorTables final : public sql::MirrorTarget {
   MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer);
 
   void start_transaction();
+  // Call when a transaction ends.
+  void end_records();
+  // For an event that the engine does not track.
+  void note_use(const TargetName& target) { ddl_.note_use(target.table); }
 
   [[nodiscard]] bool prepare_tracking() override;
   [[nodiscard]] std::string bytes_literal(std::string_view bytes) const override;
   [[nodiscard]] std::string hex_of(std::string_view column) const override;
   [[nodiscard]] std::size_t bytes_max() const override;
-  void next_record() override { ddl_.next_record(); }
+  [[nodiscard]] std::vector<Connection::Rows> read_ahead(const std::vector<std::string>& statements,
+                                                         const std::vector<sql::UpcomingTable>& tables) override;
+  void expect_inspections(const std::vector<TargetName>& targets) override;
+  void next_record() override;
   void committed() override;
   void shorten_lock_waits() override;
   void check_deferred_constraints() override {}  // MySQL has none
@@ -35,12 +45,12 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
-  [[nodiscard]] bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) override;
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
+  void review_types(const TargetName& target, std::vector<mirror::LostType>& lost) override;
   void rename(const TargetName& from, const TargetName& to) override;
 
   void begin_staging(const sql::TrackedTable& table) override;
@@ -51,6 +61,9 @@ class MirrorTables final : public sql::MirrorTarget {
 
  private:
   void set_lock_wait(int seconds);
+  void forget(const TargetName& target, std::string_view kept_checksum = {});
+  void read_followed(const sql::SchemaChange& change);
+  void write_live(const TargetName& target, RowChange& change);
   void warn_about_triggers(const std::string& table);
 
   Connection& sql_;
@@ -61,6 +74,10 @@ class MirrorTables final : public sql::MirrorTarget {
   Staging staging_{sql_, ddl_, writer_, context_};
   LookupIndexes indexes_{sql_, ddl_, context_};
   std::string database_;  // as a source would name it in TableInfo::publication
+  StateCache states_{sql_};
+  std::optional<Connection::Rows> triggers_;  // of the database, as this transaction has read them
+  std::multimap<std::string, std::string> routines_;
+  bool is_in_record_ = false;
   int lock_wait_seconds_ = 0;
   std::map<std::string, std::string> revisions_;
 };

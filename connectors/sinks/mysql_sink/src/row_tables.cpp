@@ -2,6 +2,7 @@
 #include "row_tables.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -14,7 +15,6 @@
 #include "connectors/lib/sql/column_options.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "schema_plan.hpp"
-#include "table_state.hpp"
 #include "type_map.hpp"
 #include "value.hpp"
 
@@ -113,18 +113,16 @@ std::string RowTables::column_name(std::string_view field) {
 }
 
 bool RowTables::exists(std::string_view table) {
-  if (tables_.contains(table)) return true;
   writer_.check_name(table);
-  return TableState::read(sql_, table) && tables_.emplace(table).second;
+  return writer_.exists(table);
 }
 
 const Table* RowTables::find(const RowChange& change) {
   return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
 }
 
-void RowTables::reload(const RowChange& /*change*/) {
-  writer_.flush();
-  writer_.forget();
+void RowTables::reload(const RowChange& change) {
+  writer_.forget(std::string(change.table));
 }
 
 std::string RowTables::define_new_columns(const sql::TablePlan& plan, const sql::RowSource& source) const {
@@ -181,7 +179,6 @@ void RowTables::adapt(const RowChange& change, const sql::RowSource& source) {
   try {
     while (true) {
       writer_.forget();
-      forget();
       const std::string ddl = statement(change, source);
       if (ddl.empty()) break;
       sql_.query(ddl);

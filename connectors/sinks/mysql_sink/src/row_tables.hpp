@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -24,8 +23,6 @@ class RowTables final : public sql::TableEditor {
   [[nodiscard]] bool is_reserved(const RowChange& change, std::string_view name) override {
     return writer_.is_reserved(change.table, name);
   }
-  // Call whenever the writer forgets its tables.
-  void forget() { tables_.clear(); }
   // The definition of each column. The key's columns must all be among them, because they share a limit on their length.
   [[nodiscard]] std::vector<std::string> define_columns(const std::vector<TableColumn>& columns, const sql::RowSource& source) const;
   [[nodiscard]] static bool is_possible_name(std::string_view name);
@@ -43,7 +40,6 @@ class RowTables final : public sql::TableEditor {
   const Settings& settings_;
   ChangeWriter& writer_;
   const sql::TablePlanner planner_;
-  std::set<std::string, std::less<>> tables_;  // that exist
 };
 
 }  // namespace sluice::mysql_sink

@@ -4,11 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace sluice::mysql_sink {
 namespace {
-
-constexpr std::size_t kStatementBytes = 1 << 20;
 
 bool same_columns(const std::vector<Field>& a, const std::vector<Field>& b) {
   return std::ranges::equal(a, b, {}, &Field::column, &Field::column);
@@ -20,6 +19,13 @@ Table::Key distinct_columns(const std::vector<Field>& cells) {
     if (!columns.insert(cell.column).second) reject_record(fmt::format("column {} is given twice", cell.column->quoted));
   }
   return columns;
+}
+
+std::string insert_head(const Table& table, const RowChange& change) {
+  if (distinct_columns(change.values).empty()) reject_record(fmt::format("the record has no field for table {}", table.quoted()));
+  std::string names;
+  for (const Field& cell : change.values) sql::append_item(names, cell.column->quoted, ",");
+  return fmt::format("INSERT INTO {} ({}) VALUES ", table.quoted(), names);
 }
 
 }  // namespace
@@ -43,30 +49,46 @@ std::string RowWriter::same_key_guard(const Table& table, const std::vector<Fiel
 void RowWriter::write(const Table& table, const RowChange& change, std::string_view exact_collation) {
   if (exact_collation != exact_collation_) flush();
   exact_collation_ = exact_collation;
-  // ON DUPLICATE KEY would check the required columns that the row lacks, even if its key exists.
-  const bool updates_first =
-      load_.has_plan() && change.operation == ChangeOperation::kUpsert && change.values.size() < table.definitions().size();
-  if (change.operation == ChangeOperation::kInsert || (change.operation == ChangeOperation::kUpsert && !updates_first))
-    return insert(table, change);
-  flush();
-  const bool update = updates_first || change.operation == ChangeOperation::kUpdate;
+  const bool is_upsert = change.operation == ChangeOperation::kUpsert;
+  if (is_upsert && load_.has_plan() && change.values.size() < table.definitions().size()) return update_or_insert(table, change);
+  if (is_upsert || change.operation == ChangeOperation::kInsert) return insert(table, change);
+  const bool update = change.operation == ChangeOperation::kUpdate;
   if (update && change.values.empty()) return;
+  end_insert();
   // A truncate is a DELETE too, because TRUNCATE would commit the transaction.
-  std::string statement = (update ? "UPDATE " : "DELETE FROM ") + table.quoted();
+  std::string statement = update ? update_of(table, change) : "DELETE FROM " + table.quoted();
+  if (change.operation != ChangeOperation::kTruncate) statement += where_clause(table, change);
+  const bool needs_row = update || (change.operation == ChangeOperation::kDelete && change.match_whole_row);
+  add({.statement = std::move(statement), .table = &table, .needs_row = needs_row && !change.row_may_be_missing});
+}
+
+// ON DUPLICATE KEY would check the required columns that the row lacks, even if its key exists. If an earlier statement of the request
+// outdates the probe, the chosen statement either has the same effect or fails, and the batch is then written in smaller parts.
+void RowWriter::update_or_insert(const Table& table, const RowChange& change) {
+  if (change.values.empty()) return;
+  end_insert();
+  format_row(change);
+  const std::string where = where_clause(table, change);
+  add({.statement = update_of(table, change) + where,
+       .table = &table,
+       .key = distinct_columns(change.match),
+       .needs_row = true,
+       .probe = fmt::format("SELECT 1 FROM {}{} LIMIT 1 LOCK IN SHARE MODE", table.quoted(), where),
+       .fallback = insert_head(table, change) + row_ + upsert_clause(table, change)});
+}
+
+std::string RowWriter::update_of(const Table& table, const RowChange& change) const {
+  std::string statement = "UPDATE " + table.quoted();
   for (const Field& cell : change.values) {
     statement.append(&cell == change.values.data() ? " SET " : ", ").append(cell.column->quoted).append(" = ");
     append_value(sql_, change, cell, statement);
   }
-  if (change.operation != ChangeOperation::kTruncate) append_where(table, change, statement);
-  sql_.query(statement);
-  if (updates_first && sql_.matched_rows() == 0) return insert(table, change);
-  const bool needs_row = update || (change.operation == ChangeOperation::kDelete && change.match_whole_row);
-  if (needs_row && !change.row_may_be_missing && sql_.matched_rows() == 0)
-    reject_record(fmt::format("the old row is not in table {}", table.quoted()));
+  return statement;
 }
 
-void RowWriter::append_where(const Table& table, const RowChange& change, std::string& statement) const {
+std::string RowWriter::where_clause(const Table& table, const RowChange& change) const {
   if (change.match.empty()) reject_record("the event has no column that identifies the old row");
+  std::string statement;
   for (const Field& cell : change.match) {
     const TypeKind kind = cell.column->kind;
     std::string value;
@@ -81,63 +103,128 @@ void RowWriter::append_where(const Table& table, const RowChange& change, std::s
     }
   }
   if (change.match_whole_row) statement += " LIMIT 1";
+  return statement;
 }
 
-void RowWriter::insert(const Table& table, const RowChange& change) {
+void RowWriter::format_row(const RowChange& change) {
   row_ = '(';
   for (const Field& cell : change.values) {
     if (row_.size() > 1) row_ += ',';
     append_value(sql_, change, cell, row_);
   }
   row_ += ')';
-  const bool fits = statement_.size() + row_.size() + suffix_.size() < std::min(kStatementBytes, sql_.max_statement_bytes());
-  if (!statement_.empty() && fits && &table == table_ && same_columns(change.values, shape_.values) &&
-      same_columns(change.match, shape_.match)) {
-    statement_ += ',';
+}
+
+void RowWriter::insert(const Table& table, const RowChange& change) {
+  format_row(change);
+  const bool fits =
+      insert_.statement.size() + row_.size() + suffix_.size() < std::min(Connection::kRequestBytesMax, sql_.max_statement_bytes());
+  if (fits && &table == insert_.table && same_columns(change.values, shape_.values) && same_columns(change.match, shape_.match)) {
+    insert_.statement += ',';
   } else {
-    flush();
+    fits ? end_insert() : flush();
     begin_insert(table, change);
   }
-  statement_ += row_;
+  insert_.statement += row_;
 }
 
 void RowWriter::begin_insert(const Table& table, const RowChange& change) {
-  if (distinct_columns(change.values).empty()) reject_record(fmt::format("the record has no field for table {}", table.quoted()));
-  table_ = &table;
-  shape_ = change;
-  statement_ = "INSERT INTO " + table.quoted() + " (";
-  for (const Field& cell : change.values) statement_.append(cell.column->quoted).push_back(',');
-  statement_.back() = ')';
-  statement_ += " VALUES ";
+  Pending begun{.statement = insert_head(table, change), .table = &table};
   suffix_.clear();
-  if (change.operation == ChangeOperation::kInsert) return;
-  const Table::Key key = distinct_columns(change.match);
-  table.require_unique(key);
-  suffix_ = " ON DUPLICATE KEY UPDATE ";
-  const bool loose_key = std::ranges::any_of(key, [&](const Column* column) { return compares_bytes(table, *column); });
-  if (loose_key || table.has_several_unique_indexes()) suffix_ += same_key_guard(table, change.match);
-  for (const Field& cell : change.values) suffix_ += fmt::format("{0} = VALUES({0}),", cell.column->quoted);
-  suffix_.pop_back();
+  if (change.operation == ChangeOperation::kUpsert) {
+    begun.key = distinct_columns(change.match);
+    table.require_unique(begun.key);
+    suffix_ = upsert_clause(table, change);
+  }
+  shape_ = change;
+  insert_ = std::move(begun);
+}
+
+std::string RowWriter::upsert_clause(const Table& table, const RowChange& change) const {
+  std::string clause = " ON DUPLICATE KEY UPDATE ";
+  const bool loose_key = std::ranges::any_of(change.match, [&](const Field& cell) { return compares_bytes(table, *cell.column); });
+  if (loose_key || table.has_several_unique_indexes()) clause += same_key_guard(table, change.match);
+  for (const Field& cell : change.values) clause += fmt::format("{0} = VALUES({0}),", cell.column->quoted);
+  clause.pop_back();
+  return clause;
+}
+
+void RowWriter::end_insert() {
+  if (insert_.table == nullptr) return;
+  insert_.statement += suffix_;
+  add(std::exchange(insert_, {}));
+}
+
+void RowWriter::add(Pending pending) {
+  const std::size_t bytes = pending.statement.size() + 1;
+  if (pending_.size() == Connection::kRequestStatementsMax || pending_bytes_ + bytes > Connection::kRequestBytesMax) flush();
+  pending_bytes_ += bytes;
+  pending_.push_back(std::move(pending));
+}
+
+void RowWriter::execute(const std::string& statement) {
+  end_insert();
+  add({.statement = statement});
+}
+
+void RowWriter::discard() {
+  pending_.clear();
+  pending_bytes_ = 0;
+  insert_ = {};
 }
 
 void RowWriter::flush() {
-  if (statement_.empty()) return;
-  try {
-    sql_.query(statement_ += suffix_);
-  } catch (const RecordError& error) {
-    if (error.outcome().text.find("'exp(if(") == std::string::npos) throw;
-    reject_collision();
-  }
-  discard();
+  flush_with({});
 }
 
-void RowWriter::reject_collision() const {
-  const std::string text = fmt::format("a row of {} with another key has the same value in a unique index", table_->quoted());
-  for (const Field& cell : shape_.match) {
-    if (!compares_bytes(*table_, *cell.column)) continue;
-    const Table::Definition& key = *table_->definition(cell.column->name);
+std::vector<Connection::Result> RowWriter::flush_with(const mysql::Statements& further) {
+  end_insert();
+  std::vector<Pending> sent = std::exchange(pending_, {});
+  pending_bytes_ = 0;
+  choose_fallbacks(sent);
+  mysql::Statements statements;
+  statements.reserve(sent.size() + further.size());
+  for (Pending& each : sent) statements.push_back(std::move(each.statement));
+  statements.insert(statements.end(), further.begin(), further.end());
+  std::vector<Connection::Result> results = sql_.query_until_error(statements);
+  for (std::size_t i = 0; i < results.size(); ++i) i < sent.size() ? check(sent[i], results[i]) : results[i].check();
+  results.erase(results.begin(), results.begin() + std::ssize(sent));
+  return results;
+}
+
+void RowWriter::choose_fallbacks(std::vector<Pending>& pending) {
+  mysql::Statements probes;
+  for (const Pending& each : pending) {
+    if (!each.probe.empty()) probes.push_back(each.probe);
+  }
+  const std::vector<Connection::Result> found = sql_.query_together(probes);
+  std::size_t next = 0;
+  for (Pending& each : pending) {
+    if (each.probe.empty()) continue;
+    if (!found[next++].rows.empty()) continue;
+    each.table->require_unique(each.key);
+    each.statement = std::move(each.fallback);
+    each.needs_row = false;
+  }
+}
+
+void RowWriter::check(const Pending& sent, const Connection::Result& result) const {
+  try {
+    result.check();
+  } catch (const RecordError& error) {
+    if (sent.key.empty() || error.outcome().text.find("'exp(if(") == std::string::npos) throw;
+    reject_collision(sent);
+  }
+  if (sent.needs_row && result.matched_rows == 0) reject_record(fmt::format("the old row is not in table {}", sent.table->quoted()));
+}
+
+void RowWriter::reject_collision(const Pending& sent) const {
+  const Table& table = *sent.table;
+  const std::string text = fmt::format("a row of {} with another key has the same value in a unique index", table.quoted());
+  for (const auto& [lower_name, key] : table.definitions()) {
+    if (!sent.key.contains(&key.column) || !compares_bytes(table, key.column)) continue;
     throw RecordError("mysql.record", fmt::format("{}; the key column {} has the collation {}", text, key.column.quoted, key.collation),
-                      {.hint = fmt::format("Run ALTER TABLE {} MODIFY {} {} COLLATE {} NOT NULL on the target.", table_->quoted(),
+                      {.hint = fmt::format("Run ALTER TABLE {} MODIFY {} {} COLLATE {} NOT NULL on the target.", table.quoted(),
                                            key.column.quoted, key.type.name, exact_collation_)});
   }
   reject_record(text);

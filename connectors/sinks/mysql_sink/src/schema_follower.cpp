@@ -21,9 +21,9 @@ bool is_caused_by_rows(const mysql::ServerError& error) {
          error.number() == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD;
 }
 
-// Only MariaDB 10.10 and later run the comment.
-bool has_mariadb_types(Connection& sql) {
-  return sql.query("SELECT 0 /*M!101000 + 1 */").at(0).at(0) == "1";
+bool has_mariadb_types(const Connection& sql) {
+  constexpr unsigned kFirstWithInet4 = 101000;
+  return sql.is_mariadb() && sql.server_version() >= kFirstWithInet4;
 }
 
 // The name in a message such as: Invalid default value for 'name'
@@ -69,7 +69,7 @@ void SchemaFollower::use_stored_names() {
   const auto is_reserved = [](const sql::TrackedColumn& column) { return sql::is_innodb_column(column.name); };
   if (std::ranges::none_of(before_, is_reserved) && std::ranges::none_of(after_, is_reserved)) return;
   std::optional<Table> table;
-  if (TableState::read(sql_, change_.target.table)) table.emplace(ddl_.catalog(), change_.target.table);
+  if (state_) table.emplace(ddl_.catalog(), change_.target.table);
   for (auto* const columns : {&before_, &after_}) {
     for (sql::TrackedColumn& column : *columns) {
       if (!is_reserved(column)) continue;
@@ -79,17 +79,10 @@ void SchemaFollower::use_stored_names() {
   }
 }
 
-std::string SchemaFollower::run() {
+std::string SchemaFollower::run(std::optional<TableState> state) {
+  state_ = std::move(state);
   use_stored_names();
-  for (bool done = false; !done;) {
-    const auto state = TableState::read(sql_, change_.target.table);
-    done = state ? alter(*state) : create();
-  }
-  const Table table(ddl_.catalog(), change_.target.table);
-  for (sql::TrackedColumn& column : given_.after) {
-    const Table::Definition* const target = table.definition(column.name);
-    column.number = target == nullptr ? 0 : target->position;
-  }
+  for (bool done = false; !done;) done = state_ ? alter(TableState(*state_)) : create();
   return lost_;
 }
 
@@ -160,7 +153,7 @@ bool SchemaFollower::has_row(const std::string& condition) {
 
 bool SchemaFollower::execute(const std::string& statement, std::string comment) {
   if (!std::exchange(locked_, true)) {
-    ddl_.acquire(change_.target.table);
+    state_ = ddl_.acquire(change_.target.table);
     return false;
   }
   note_.lost = !lost_.empty();

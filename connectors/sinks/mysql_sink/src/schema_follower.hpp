@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "ddl_connection.hpp"
@@ -16,8 +17,8 @@ class SchemaFollower {
   SchemaFollower(Connection& sql, DdlConnection& ddl, const Settings& settings, std::string_view collation,
                  const sql::SchemaChange& change);
 
-  // Returns why existing rows lack values, or an empty text.
-  [[nodiscard]] std::string run();
+  // `state` is the table's. Returns why existing rows lack values, or an empty text.
+  [[nodiscard]] std::string run(std::optional<TableState> state);
 
  private:
   // These return false if they need the DDL lock, or must be called again with changed options.
@@ -41,6 +42,7 @@ class SchemaFollower {
   const sql::SchemaChange change_{
       .target = given_.target, .before = before_, .after = after_, .refills = given_.refills, .shared = given_.shared};
   const std::string table_;  // quoted
+  std::optional<TableState> state_;
   DdlNote note_;
   SchemaPlan::Options options_;
   bool locked_ = false;

@@ -38,8 +38,14 @@ SinkSession::SinkSession(const Settings& settings, const Context& context, sql::
       sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
-  writer_.flush();
-  return sql_.query(statement);
+  // A commit must wait for the results of the rows.
+  if (!statement.starts_with("SELECT ")) writer_.flush();
+  return std::move(writer_.flush_with({statement}).front().rows);
+}
+
+void SinkSession::execute(const std::string& statement) {
+  writer_.execute(statement);
+  if (!sql_.is_in_transaction()) writer_.flush();
 }
 
 void SinkSession::check() {
@@ -72,17 +78,15 @@ void SinkSession::start_transaction() {
   engine_.start_transaction(*this);
   preparer_.start_transaction();
   if (context_.monotonic_ns() < tables_expire_ns_) return;
-  writer_.forget();
-  row_tables_.forget();
+  writer_.forget_outdated();
   tables_expire_ns_ = context_.monotonic_ns() + kTableLifetimeNs;
 }
 
 void SinkSession::rollback(bool first_attempt) {
   writer_.discard();
   sql_.query(settings_.rollback_statement());
-  if (!first_attempt) return;
-  writer_.forget();
-  row_tables_.forget();
+  mirror_.end_records();
+  if (first_attempt) writer_.forget();
 }
 
 bool SinkSession::is_table_fault(const ConnectorError& error) const {
@@ -95,6 +99,7 @@ bool SinkSession::aim_event(RowChange& change) {
   if (truncates && !settings_.apply_truncates) return false;
   TargetName target = mirror_.target_of(change.schema, change.table);
   if (change.source != nullptr) mirror_.check_is_not_source(target, *change.source);
+  mirror_.note_use(target);
   change.table = event_table_ = std::move(target.table);
   return !truncates || !settings_.create_tables || row_tables_.exists(change.table);
 }

@@ -53,7 +53,7 @@ void Staging::begin(const sql::TrackedTable& tracked) {
   sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
   if (TableState::read(sql_, name)) ddl_.query("DROP TABLE " + name);
   mysql::create_private_table(ddl_.connection(), {.name = name, .definitions = columns, .primary_key = has_nullable_key ? "" : key});
-  writer_.forget();
+  writer_.forget(name);
 }
 
 void Staging::follow(const sql::TargetName& target) {
@@ -146,12 +146,11 @@ void Staging::finish(const sql::TrackedTable& tracked) {
         fmt::format("{0} LEFT JOIN (SELECT DISTINCT {2} AS sluice_digest FROM {1}) kept ON sluice_digest = {2} WHERE sluice_digest IS NULL",
                     insert, live.quoted(), digest));
   } else if (key.empty()) {
-    sql_.query("DELETE FROM " + live.quoted());
-    sql_.query(insert);
+    sql_.query_together({"DELETE FROM " + live.quoted(), insert});
   } else {
-    sql_.query(fmt::format("DELETE t FROM {} t LEFT JOIN {} s ON {}{} WHERE s.{} IS NULL", live.quoted(), staged.quoted(), same_key,
-                           same_values, key));
-    sql_.query(fmt::format("{} LEFT JOIN {} t ON {} WHERE t.{} IS NULL", insert, live.quoted(), same_key, key));
+    sql_.query_together({fmt::format("DELETE t FROM {} t LEFT JOIN {} s ON {}{} WHERE s.{} IS NULL", live.quoted(), staged.quoted(),
+                                     same_key, same_values, key),
+                         fmt::format("{} LEFT JOIN {} t ON {} WHERE t.{} IS NULL", insert, live.quoted(), same_key, key)});
   }
   drop(tracked.target);
 }
@@ -170,9 +169,8 @@ void Staging::clean_up() {
     const std::string name = note.at(0).substr(kNotePrefix.size());
     try {
       // The row's lock keeps another worker from starting a reload meanwhile.
-      sql_.query("BEGIN");
-      sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
-      if (sql_.matched_rows() > 0) ddl_.query("DROP TABLE IF EXISTS " + quote_name(name));
+      const auto results = sql_.query_together({"BEGIN", fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name))});
+      if (results.back().matched_rows > 0) ddl_.query("DROP TABLE IF EXISTS " + quote_name(name));
       sql_.query("COMMIT");
     } catch (const mysql::ServerError& error) {
       sql_.query("ROLLBACK");

@@ -7,12 +7,15 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/mysql/read_ahead.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
 constexpr std::string_view kNoteStart = "[sluice ";
 
-// Leaves out the table's name and its AUTO_INCREMENT counter.
+}  // namespace
+
 std::string definition_checksum(std::string create) {
   create.erase(0, create.find('\n'));
   if (const std::size_t counter = create.find(" AUTO_INCREMENT=", create.find("\n)")); counter != std::string::npos) {
@@ -20,8 +23,6 @@ std::string definition_checksum(std::string create) {
   }
   return fmt::format("{:x}", cdc::Fingerprint().add(create).value());
 }
-
-}  // namespace
 
 std::string DdlNote::encode() const {
   return fmt::format("{}{} {} {:d}]", kNoteStart, from, to, lost);
@@ -31,14 +32,19 @@ bool DdlNote::is_on(const Table& table) {
   return table.create_statement().find(kNoteStart) != std::string::npos;
 }
 
+mysql::Statements TableState::queries(const Connection& sql, std::string_view table) {
+  return {"SELECT create_time, table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
+              sql.literal(table),
+          "SHOW CREATE TABLE " + quote_name(table)};
+}
+
 std::optional<TableState> TableState::read(Connection& sql, std::string_view table) {
-  const auto rows =
-      sql.query("SELECT create_time, table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +
-                sql.literal(table));
+  const mysql::Statements asked = queries(sql, table);
+  const mysql::ReadAhead ahead(sql, asked);
+  const auto rows = sql.query(asked[0]);
   if (rows.empty()) return std::nullopt;
-  TableState state{.created_at = rows[0].at(0),
-                   .definition = definition_checksum(sql.query("SHOW CREATE TABLE " + quote_name(table)).at(0).at(1)),
-                   .comment = rows[0].at(1)};
+  TableState state{
+      .created_at = rows[0].at(0), .definition = definition_checksum(sql.query(asked[1]).at(0).at(1)), .comment = rows[0].at(1)};
   if (const std::size_t start = state.comment.rfind(kNoteStart); start != std::string::npos) {
     std::istringstream(state.comment.substr(start + kNoteStart.size())) >> state.note.from >> state.note.to >> state.note.lost;
     state.comment.erase(start);

@@ -19,6 +19,9 @@ struct DdlNote {
   [[nodiscard]] static bool is_on(const Table& table);
 };
 
+// Takes the result of SHOW CREATE TABLE. Leaves out the table's name and its AUTO_INCREMENT counter.
+[[nodiscard]] std::string definition_checksum(std::string create);
+
 // What is cheap enough to read about a table in every transaction. The server has no lasting identifier for a table.
 struct TableState {
   std::string created_at = {};  // most ALTERs change it too
@@ -28,6 +31,8 @@ struct TableState {
 
   // Nothing if the table does not exist. Takes no lasting lock.
   [[nodiscard]] static std::optional<TableState> read(Connection& sql, std::string_view table);
+  // What read asks the server, for a ReadAhead.
+  [[nodiscard]] static mysql::Statements queries(const Connection& sql, std::string_view table);
   [[nodiscard]] std::string revision() const { return definition + '/' + created_at; }
   // Whether the table may have been dropped and created again since an earlier revision.
   [[nodiscard]] bool may_be_new_since(std::string_view earlier) const;

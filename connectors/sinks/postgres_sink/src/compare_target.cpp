@@ -118,7 +118,7 @@ std::string PostgresSink::act_detached(const Config& config, Context& context, c
     return pg_dump::move_into(sql, context, request, {.obstacle = obstacle, .offsets_table = config.offsets_table});
   }
   const auto target_of = [&](const std::string& schema, const std::string& name) { return find_target(sql, config, schema, name); };
-  if (request.name == cutover::kCutOver.name) return cut_over(sql, context, request, {config.offsets_table, target_of});
+  if (request.name == cutover::kCutOver.name) return cut_over(sql, config, context, request, {config.offsets_table, target_of});
   BatchedReads reads(sql);
   std::map<std::pair<std::string, std::string>, cutover::TableName> targets;  // a batch opens each table several times
   const auto open = [&](const std::string& schema, const std::string& name) {

@@ -122,7 +122,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   mysql::BatchedReads reads(server.sql());
   const Selection selection(settings, server);
   if (is_catalog) return check_source_catalog(settings, server, selection, arguments["tables"].as_bool().value_or(true));
-  const auto open = [&](const std::string& schema, const std::string& table) {
+  const auto find = [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     if (!selection.selects(name)) compare::reject_request(fmt::format("table {} is not captured", name.sql()));
     if (const std::string state = base64_decode(stored.text()).value_or(""); traces_exclusions && !state.empty()) {
@@ -136,7 +136,12 @@ std::string run_comparison(const Settings& settings, const Context& context, con
                                            : Layout::of({.name = name}, describe(server, name).columns, selection).columns;
       hides = [columns = std::move(captured)](const std::string& column) { return find_column(columns, column) == nullptr; };
     }
-    auto opened = std::make_unique<mysql::ComparedTable>(reads, name.database, name.table, std::move(hides));
+    return mysql::CapturedTable{name.database, name.table, std::move(hides)};
+  };
+  const auto open = [&](const std::string& schema, const std::string& table) {
+    const mysql::CapturedTable found = find(schema, table);
+    const TableName name{found.database, found.name};
+    auto opened = std::make_unique<mysql::ComparedTable>(reads, name.database, name.table, found.hides);
     // The catalog hides the columns that lack a grant, but this statement fails.
     if (request.name == compare::kDescribe.name && settings.exclude_columns.empty()) server.sql().query(all_columns_query(name));
     // The client library would read an abandoned result to its end.
@@ -144,7 +149,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
     return opened;
   };
   if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
-  if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), context, request, open, selection.database());
+  if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), context, request, find, selection.database());
   const auto foresee = [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     mysql::BatchedReads::Upcoming upcoming{name.database, mysql::ComparedTable::queries(server.sql(), name.table)};

@@ -68,6 +68,7 @@ struct Column {
   std::uint32_t ordinal = 0;
   std::uint32_t expression_digest = 0;  // 0 unless it is generated
   bool is_unnamed = false;              // neither the table map nor the catalog has its name, so its values are never sent
+  std::string collation = {};           // only the catalog has it
 
   // All sizes of TEXT are `text`, and those of BLOB are `blob`.
   [[nodiscard]] std::string type_name() const;

@@ -30,21 +30,39 @@ ForeignKey::Action action_of_rule(std::string_view rule) {
   return rule == "CASCADE" ? kCascade : rule == "SET NULL" ? kSetNull : kNone;
 }
 
+std::string select_no_rows(std::string_view columns, const TableName& table) {
+  return fmt::format("SELECT {} FROM {} LIMIT 0", columns, table.sql());
+}
+
+std::string key_columns_query(const Connection& sql, const TableName& table) {
+  return fmt::format(
+      "SELECT column_name, data_type, column_type, collation_name, generation_expression "
+      "FROM information_schema.columns WHERE table_schema = {} AND table_name = {}",
+      sql.literal(table.database), sql.literal(table.table));
+}
+
 }  // namespace
 
 bool hides_cascades(const Server& server) {
   return server.variable("innodb_native_foreign_keys") != "OFF";
 }
 
+std::string select_check(const Connection& sql, std::string_view columns, const TableName& table) {
+  return "PREPARE sluice_check FROM " + sql.literal(select_no_rows(columns, table));
+}
+
 void check_select(Server& server, std::string_view columns, const TableName& table) {
   Connection& sql = server.sql();
-  const std::string select = fmt::format("SELECT {} FROM {} LIMIT 0", columns, table.sql());
   try {
-    sql.query("PREPARE sluice_check FROM " + sql.literal(select));
+    sql.query(select_check(sql, columns, table));
   } catch (const mysql::ServerError& error) {
     if (error.number() != ER_MAX_PREPARED_STMT_COUNT_REACHED) throw;
-    sql.query(select);
+    sql.query(select_no_rows(columns, table));
   }
+}
+
+mysql::Statements KeyCatalog::queries(const Connection& sql, const TableName& table) {
+  return {"SHOW CREATE TABLE " + table.sql(), key_columns_query(sql, table)};
 }
 
 const std::string& KeyCatalog::statement(const TableName& table) {
@@ -126,9 +144,7 @@ const KeyCatalog::KeyColumns& KeyCatalog::columns_of(const TableName& table) {
   if (const auto found = columns_.find(table); found != columns_.end()) return found->second;
   Connection& sql = server_.sql();
   KeyColumns columns;
-  for (const auto& row : sql.query(fmt::format("SELECT column_name, data_type, column_type, collation_name, generation_expression "
-                                               "FROM information_schema.columns WHERE table_schema = {} AND table_name = {}",
-                                               sql.literal(table.database), sql.literal(table.table)))) {
+  for (const auto& row : sql.query(key_columns_query(sql, table))) {
     columns[lower_case(row.at(0))] = {row.at(1), row.at(2), row.at(3), lower_case(row.at(4))};
   }
   return columns_[table] = std::move(columns);

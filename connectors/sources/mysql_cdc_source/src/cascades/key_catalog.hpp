@@ -13,12 +13,16 @@ namespace sluice::mysql_cdc {
 
 // Throws what a SELECT would. It waits for a migration that is committing, but not for LOCK TABLES.
 void check_select(Server& server, std::string_view columns, const TableName& table);
+// Its statement, for a ReadAhead.
+[[nodiscard]] std::string select_check(const Connection& sql, std::string_view columns, const TableName& table);
 
 // Reads foreign keys from the catalog. It caches each table, so it must not outlast a step of the stream. Throws mysql::ServerError.
 class KeyCatalog {
  public:
   explicit KeyCatalog(Server& server) : server_(server) {}
 
+  // What it usually asks about a table, for a ReadAhead.
+  [[nodiscard]] static mysql::Statements queries(const Connection& sql, const TableName& table);
   // SHOW CREATE TABLE, or an empty text if the user has only column grants. It waits for a migration that is committing.
   [[nodiscard]] const std::string& statement(const TableName& table);
   // Adds the keys through which a change can reach the table, directly or through other tables.

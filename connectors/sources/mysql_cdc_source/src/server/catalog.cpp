@@ -6,6 +6,7 @@
 
 #include "binlog/bytes.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "ddl/tokens.hpp"
 
 namespace sluice::mysql_cdc {
@@ -44,13 +45,33 @@ bool is_ordered_by_text(const Column& column, std::string_view charset) {
   return std::ranges::count(kOrdered, column.type) > 0;
 }
 
-void read_columns(Server& server, const std::string& where, bool has_all, Definition& table) {
+struct CatalogQueries {
+  CatalogQueries(const Connection& sql, const TableName& name)
+      : where(fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(name.database), sql.literal(name.table))),
+        indexes("SHOW INDEX FROM " + name.sql()) {}
+
+  std::string where;
+  std::string indexes;
+  std::string facts = "SELECT table_type, UPPER(engine), table_rows, UNIX_TIMESTAMP(create_time) FROM information_schema.tables" + where;
+  std::string columns =
+      "SELECT column_name, column_type, is_nullable, column_key, character_set_name, column_default, "
+      "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%', ordinal_position, CRC32(generation_expression), collation_name "
+      "FROM information_schema.columns" +
+      where + " ORDER BY ordinal_position";
+};
+
+// They have the order of read_definition, because some wait for a migration that is committing.
+mysql::Statements definition_queries(Server& server, const TableName& name) {
+  const CatalogQueries own(server.sql(), name);
+  mysql::Statements queries = server.reads_log() ? KeyCatalog::queries(server.sql(), name) : mysql::Statements();
+  queries.insert(queries.end(), {own.facts, select_check(server.sql(), "*", name), own.columns, own.indexes});
+  return queries;
+}
+
+void read_columns(Server& server, const CatalogQueries& queries, bool has_all, Definition& table) {
   std::map<std::string, std::size_t> key;
   bool has_ranges = true;
-  for (const auto& row : server.sql().query("SELECT column_name, column_type, is_nullable, column_key, character_set_name, column_default, "
-                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%', ordinal_position, "
-                                            "CRC32(generation_expression) FROM information_schema.columns" +
-                                            where + " ORDER BY ordinal_position")) {
+  for (const auto& row : server.sql().query(queries.columns)) {
     if (!has_all && !may_select(server, quote_name(row.at(0)), table.name)) continue;
     const std::vector<Token> tokens = tokenize(row.at(1));
     Tokens type(tokens);
@@ -61,6 +82,7 @@ void read_columns(Server& server, const std::string& where, bool has_all, Defini
     column.name = row[0];
     column.declared_type = row[1];
     column.catalog_charset = row.at(4);
+    column.collation = row.at(9);
     column.ordinal = parse_number<std::uint32_t>(row.at(7)).value_or(0);
     column.expression_digest = parse_number<std::uint32_t>(row.at(8)).value_or(0);
     column.nullable = row.at(2) == "YES";
@@ -77,7 +99,7 @@ void read_columns(Server& server, const std::string& where, bool has_all, Defini
   }
   // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. The primary key comes first, or else the
   // unique index that the server uses as one.
-  const auto parts = server.sql().query("SHOW INDEX FROM " + table.name.sql());
+  const auto parts = server.sql().query(queries.indexes);
   for (std::uint32_t i = 0; i < parts.size() && parts[i].at(2) == parts[0].at(2) && key.contains(parts[i].at(4)); ++i) {
     table.columns[key[parts[i][4]]].key_position = i + 1;
     table.descending.push_back(parts[i].at(5) == "D");
@@ -90,11 +112,9 @@ void read_columns(Server& server, const std::string& where, bool has_all, Defini
 void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   Connection& sql = server.sql();
   const std::string name = table.name.sql();
-  const std::string where =
-      fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
+  const CatalogQueries queries(sql, table.name);
   if (server.reads_log()) table.statement = keys.statement(table.name);
-  const auto facts =
-      sql.query("SELECT table_type, UPPER(engine), table_rows, UNIX_TIMESTAMP(create_time) FROM information_schema.tables" + where);
+  const auto facts = sql.query(queries.facts);
   table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
   table.is_sequence = !facts.empty() && facts[0].at(0) == "SEQUENCE";
   if (!table.is_table) return;
@@ -115,7 +135,7 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   }
   const bool has_all = table.blocked || may_select(server, "*", table.name);
   if (!has_all) check_select(server, "1", table.name);
-  read_columns(server, where, has_all, table);
+  read_columns(server, queries, has_all, table);
   if (server.reads_log()) keys.add_lineage(table.name, table.cascades);
 }
 
@@ -140,6 +160,22 @@ void explain_denial(Server& server, Definition& table) {
   }
 }
 
+Definition describe_one(Server& server, const TableName& name, KeyCatalog& keys) {
+  Definition table{.name = name};
+  try {
+    read_definition(server, keys, table);
+    return table;
+  } catch (const mysql::ServerError& error) {
+    if (is_missing_error(error.number())) return {.name = name, .is_table = false};
+    table = {.name = name,
+             .cascades = table.cascades,
+             .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
+                            "The connector retries."}};
+    if (is_denied_error(error.number())) explain_denial(server, table);
+    return table;
+  }
+}
+
 }  // namespace
 
 std::map<TableName, std::string> list_tables(Server& server, const std::optional<std::set<std::string>>& databases) {
@@ -158,24 +194,21 @@ std::map<TableName, std::string> list_tables(Server& server, const std::optional
 }
 
 Definition describe(Server& server, const TableName& name) {
-  KeyCatalog keys(server);
-  return describe(server, name, keys);
+  return std::move(describe_all(server, std::span(&name, 1)).front());
 }
 
-Definition describe(Server& server, const TableName& name, KeyCatalog& keys) {
-  Definition table{.name = name};
-  try {
-    read_definition(server, keys, table);
-    return table;
-  } catch (const mysql::ServerError& error) {
-    if (is_missing_error(error.number())) return {.name = name, .is_table = false};
-    table = {.name = name,
-             .cascades = table.cascades,
-             .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
-                            "The connector retries."}};
-    if (is_denied_error(error.number())) explain_denial(server, table);
-    return table;
+std::vector<Definition> describe_all(Server& server, std::span<const TableName> names) {
+  constexpr std::size_t kTablesPerRequest = 160;
+  KeyCatalog keys(server);
+  std::vector<Definition> tables;
+  while (tables.size() < names.size()) {
+    const auto part = names.subspan(tables.size(), std::min(kTablesPerRequest, names.size() - tables.size()));
+    std::vector<mysql::Statements> queries;
+    for (const TableName& name : part) queries.push_back(definition_queries(server, name));
+    const mysql::ReadAhead ahead(server.sql(), queries);
+    for (const TableName& name : part) tables.push_back(describe_one(server, name, keys));
   }
+  return tables;
 }
 
 void reload_grants(Server& server, const std::string& database) {

@@ -3,6 +3,8 @@
 
 #include <map>
 #include <set>
+#include <span>
+#include <vector>
 
 #include "cascades/key_catalog.hpp"
 #include "server/server.hpp"
@@ -34,7 +36,8 @@ struct Definition {
 [[nodiscard]] std::map<TableName, std::string> list_tables(Server& server, const std::optional<std::set<std::string>>& databases);
 // Waits briefly for a migration that is committing, so the result includes every statement that has been streamed.
 [[nodiscard]] Definition describe(Server& server, const TableName& name);
-[[nodiscard]] Definition describe(Server& server, const TableName& name, KeyCatalog& keys);
+// The same for many tables, in few round trips.
+[[nodiscard]] std::vector<Definition> describe_all(Server& server, std::span<const TableName> names);
 // A session keeps the grants that it had on its default database until it selects the database again.
 void reload_grants(Server& server, const std::string& database);
 // Whether the user may read every table that the database has or will have.

@@ -4,8 +4,11 @@
 #include <fmt/format.h>
 #include <mysqld_error.h>
 
+#include <utility>
+
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/mysql/read_ahead.hpp"
 #include "event_writer.hpp"
 #include "status.hpp"
 
@@ -109,27 +112,33 @@ void ReadOnlyView::restore_session() {
 
 // InnoDB starts the snapshot with the first row that is read, so it follows the locks.
 ReadOnlyView::Listing ReadOnlyView::begin(const std::set<std::string>& ids) {
-  server_.sql().query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
-  server_.sql().query("START TRANSACTION READ ONLY");
-  for (const Definitions::Pointer& table : tables_) {
-    if (ids.contains(table->name.sql())) lock(table->name);
-  }
+  server_.sql().query_together({"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY", "START TRANSACTION READ ONLY"});
+  lock(ids);
   return list();
 }
 
-// The metadata lock keeps migrations away until the transaction ends. The listing explains any other error.
-void ReadOnlyView::lock(const TableName& table) {
-  try {
-    server_.sql().query(fmt::format("SELECT 1 FROM {} LIMIT 0", table.sql()));
-  } catch (const mysql::ServerError& error) {
-    if (error.number() != ER_LOCK_WAIT_TIMEOUT && error.number() != ER_LOCK_DEADLOCK) return;
-    throw ConnectorError("mysql.snapshot", fmt::format("another session has locked table {}", table.sql()),
-                         {.hint = "The connector retries. Wait for the migration, or end its session."});
+// The metadata locks keep migrations away until the transaction ends. The listing explains any other error.
+void ReadOnlyView::lock(const std::set<std::string>& ids) {
+  std::vector<std::string> names;
+  mysql::Statements selects;
+  for (const Definitions::Pointer& table : tables_) {
+    if (ids.contains(table->name.sql())) selects.push_back(fmt::format("SELECT 1 FROM {} LIMIT 0", names.emplace_back(table->name.sql())));
+  }
+  const mysql::ReadAhead ahead(server_.sql(), selects);
+  for (std::size_t i = 0; i < selects.size(); ++i) {
+    try {
+      server_.sql().query(selects[i]);
+    } catch (const mysql::ServerError& error) {
+      if (error.number() != ER_LOCK_WAIT_TIMEOUT && error.number() != ER_LOCK_DEADLOCK) continue;
+      throw ConnectorError("mysql.snapshot", fmt::format("another session has locked table {}", names[i]),
+                           {.hint = "The connector retries. Wait for the migration, or end its session."});
+    }
   }
 }
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*commit*/, std::int64_t time_us) {
   prepared_.reset();
+  unread_.erase(table);
   restore_session();
   if (const auto found = queries_.find(table); found != queries_.end()) {
     const Query& read = found->second;
@@ -162,8 +171,33 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
 void ReadOnlyView::open(const Key& after) {
   if (prepared_) return with_query_errors([&] { prepared_->execute(); });
   chunk_rows_ = 0;
+  const bool is_whole = after.empty() && is_small(*table_);
+  reads_chunks_ = !is_whole && !table_->key_index.empty();
+  if (is_whole) return open_small();
   server_.sql().open_cursor(table_->key_index.empty() ? query().all_rows()
                                                       : query().rows_after(after, static_cast<std::size_t>(settings_.snapshot_chunk_rows)));
+}
+
+// A wrong estimate does no harm, because the rows are streamed, and InnoDB's readers block no writer.
+bool ReadOnlyView::is_small(const Definition& table) const {
+  return table.is_innodb && std::cmp_less(table.rows_estimate, settings_.snapshot_chunk_rows) && settings_.snapshot_rows_per_second == 0;
+}
+
+std::string ReadOnlyView::select_whole(const Definition& table) {
+  const mysql_cdc::Layout layout = mysql_cdc::Layout::of({.name = table.name}, table.columns, selection_);
+  const TableQuery whole(server_.sql(), table, layout);
+  return table.key_index.empty() ? whole.all_rows() : whole.rows_after({}, INT64_MAX);
+}
+
+void ReadOnlyView::open_small() {
+  constexpr std::size_t kTablesPerRequest = 100;
+  mysql::Statements selects{select_whole(*table_)};
+  if (server_.sql().has_sent(selects.front())) return server_.sql().open_cursor(selects.front());
+  for (const std::size_t index : unread_) {
+    if (selects.size() == kTablesPerRequest || queries_.contains(index) || !is_small(*tables_[index])) break;
+    selects.push_back(select_whole(*tables_[index]));
+  }
+  server_.sql().open_cursors(selects);
 }
 
 bool ReadOnlyView::next(cdc::Tuple& row) {
@@ -173,7 +207,7 @@ bool ReadOnlyView::next(cdc::Tuple& row) {
     return true;
   }
   Connection::Values values = server_.sql().next_row();
-  if (values.empty() && !table_->key_index.empty() && chunk_rows_ == settings_.snapshot_chunk_rows) {
+  if (values.empty() && reads_chunks_ && chunk_rows_ == settings_.snapshot_chunk_rows) {
     row_.read(row);
     open(layout_.key_values(row));
     values = server_.sql().next_row();

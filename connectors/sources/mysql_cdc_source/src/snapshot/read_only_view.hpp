@@ -15,6 +15,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
 
   [[nodiscard]] Listing list() override;
   [[nodiscard]] Listing begin(const std::set<std::string>& ids) override;
+  void expect(const std::deque<std::size_t>& tables) override { unread_.insert(tables.begin(), tables.end()); }
   [[nodiscard]] Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) override;
   void open(const Key& after) override;
   [[nodiscard]] bool next(cdc::Tuple& row) override;
@@ -31,7 +32,11 @@ class ReadOnlyView final : public cdc::SnapshotView {
   // A query runs in the server's time zone and SQL mode, as in any other client.
   void use_server_defaults();
   void restore_session();
-  void lock(const TableName& table);
+  void lock(const std::set<std::string>& ids);
+  [[nodiscard]] bool is_small(const Definition& table) const;
+  [[nodiscard]] std::string select_whole(const Definition& table);
+  // Also sends the statements of the small tables that follow, so that they need no round trips of their own.
+  void open_small();
   [[nodiscard]] TableQuery query() { return {server_.sql(), *table_, layout_}; }
 
   const Settings& settings_;
@@ -40,6 +45,8 @@ class ReadOnlyView final : public cdc::SnapshotView {
   const Selection selection_{settings_, server_};
   std::vector<Definitions::Pointer> tables_;  // the start of the last listing
   Definitions::Pointer table_;
+  std::set<std::size_t> unread_;  // the tables that the reader has yet to select, by index
+  bool reads_chunks_ = false;
   std::map<std::size_t, Query> queries_;   // by index in the last listing
   std::optional<PreparedQuery> prepared_;  // if the current table is one of them
   mysql_cdc::Layout layout_;

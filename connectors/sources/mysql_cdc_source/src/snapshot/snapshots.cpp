@@ -56,6 +56,7 @@ std::optional<Snapshots::Read> Snapshots::choose() {
   }
   idle_revisions_ = revisions;
   sql_.reset();
+  guard_.reset();
   return std::nullopt;
 }
 
@@ -104,8 +105,8 @@ bool Snapshots::step(Location location) {
   const bool is_whole = read_->kind == Read::Kind::kWhole;
   try {
     if (starts) {
-      if (!sql_) sql_ = parts_.server.connect();
-      await_commits();
+      if (!sql_) connect();
+      await_commits(location);
       if (is_whole) {
         open_whole(*read_);
       } else if (!history_[read_->table->name].needs_lock) {
@@ -142,7 +143,14 @@ void Snapshots::fail(const Outcome& error) {
   sql_.reset();
 }
 
-void Snapshots::await_commits() {
+void Snapshots::connect() {
+  sql_ = parts_.server.connect();
+  // The server's default may be READ UNCOMMITTED.
+  sql_->query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+}
+
+void Snapshots::await_commits(Location location) {
+  if (committed_ == location) return;
   const Context& context = parts_.context;
   const std::uint64_t deadline = net::deadline_after(context, kCommitWait);
   while (!parts_.server.has_committed(*state_.position)) {
@@ -152,8 +160,7 @@ void Snapshots::await_commits() {
     }
     context.wait_until_ns(net::deadline_after(context, Duration(1)));
   }
-  // The server's default may be READ UNCOMMITTED.
-  sql_->query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+  committed_ = location;
 }
 
 // The read never waits for a lock, so it cannot make another transaction the victim of a deadlock. The timeouts free the locks if this
@@ -241,14 +248,18 @@ void Snapshots::open_whole(Read& read) {
   const std::string select = TableQuery(*sql_, *read.table, read.layout).all_rows();
   if (has_position) {
     // The snapshot covers rows only. A migration after its position would still change what the names of the table and its columns mean.
-    (lock = parts_.server.connect())->query("START TRANSACTION READ ONLY");
-    lock->query(select + " LIMIT 0");
+    lock = guard_ ? std::move(guard_) : parts_.server.connect();
+    lock->query_together({"START TRANSACTION READ ONLY", select + " LIMIT 0"});
   }
   sql_->query("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY");
   if (has_position) read.horizon = location_of(snapshot_end(*sql_));
   // The transaction's metadata lock keeps migrations away from here on.
   sql_->query(select + " LIMIT 0");
   if (has_position && location_of(snapshot_end(*sql_)) == read.horizon) read.exact = true;
+  if (has_position) {
+    lock->query("COMMIT");
+    guard_ = std::move(lock);
+  }
   // HIGH_PRIORITY passes the writers of a MyISAM table that wait for the lock.
   sql_->open_cursor(std::string(select).insert(select.find(' '), " HIGH_PRIORITY"));
   if (read.locked || !read.exact) read.horizon = parts_.server.log_end();

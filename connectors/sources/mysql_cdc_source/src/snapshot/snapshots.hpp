@@ -77,7 +77,8 @@ class Snapshots {
   void abandon();
   void retry_with_lock();
   void fail(const Outcome& error);
-  void await_commits();
+  void connect();
+  void await_commits(Location location);
   // Returns false if another transaction has locked one of the rows.
   [[nodiscard]] bool lock_chunk(Read& read);
   void read_chunk(Read& read);
@@ -98,6 +99,8 @@ class Snapshots {
   bool is_paused_ = false;
   bool may_lock_server_ = parts_.settings.global_read_lock;
   std::unique_ptr<Connection> sql_;
+  std::unique_ptr<Connection> guard_;  // idle; open_whole takes a metadata lock with it
+  std::optional<Location> committed_;  // the server has committed everything that was streamed up to here
   std::optional<Read> read_;
   std::map<TableName, History> history_;
   TableName last_served_;

@@ -39,10 +39,13 @@ void Definitions::invalidate(const TableName& name) {
 
 void Definitions::refresh() {
   if (invalid_.empty()) return;
-  KeyCatalog keys(server_);
+  std::vector<TableName> selected(invalid_.begin(), invalid_.end());
+  std::erase_if(selected, [&](const TableName& name) { return !selection_.selects(name); });
+  std::vector<Definition> described = describe_all(server_, selected);
+  auto next = described.begin();
   for (const TableName& name : invalid_) {
     Entry& entry = entries_[name];
-    Definition table = selection_.selects(name) ? describe(server_, name, keys) : Definition{.name = name, .is_table = false};
+    Definition table = selection_.selects(name) ? std::move(*next++) : Definition{.name = name, .is_table = false};
     if (table.unreadable && !table.lacks_grant && entry.latest)
       table.is_denied = entry.latest->is_denied || entry.latest->has_hidden_columns();
     if (table.has_hidden_columns() && !selection_.has_exclusions({.name = name})) {

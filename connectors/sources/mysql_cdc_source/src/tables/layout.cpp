@@ -140,7 +140,10 @@ Key Layout::key_values(const cdc::Tuple& values) const {
 cdc::RowJson Layout::row_format() const {
   std::vector<cdc::ColumnEntry> entries;
   entries.reserve(columns.size());
+  std::string collations;
   for (const Column& column : columns) {
+    if (!column.collation.empty() && !column.collation.ends_with("_bin") && column.labels.empty())
+      sql::append_item(collations, cdc::json_quote(column.name) + ':' + cdc::json_quote(column.collation), ",");
     entries.push_back({.name = column.name,
                        .type_name = std::string(cdc::kMysqlTypePrefix) + column.type_name(),
                        .base = postgres_type(column),
@@ -149,7 +152,7 @@ cdc::RowJson Layout::row_format() const {
                        .not_null = !column.nullable,
                        .details = {.labels = column.labels}});
   }
-  return cdc::RowJson(entries);
+  return cdc::RowJson(entries, collations.empty() ? "" : '{' + collations + '}');
 }
 
 // Every clause refers to the names before the statement, so columns can exchange theirs.

@@ -161,6 +161,7 @@ std::optional<Layout> TableTracker::resolve(const TableName& name, Columns& colu
     if (declared == nullptr || declared->type_name() != column.type_name()) continue;
     column.declared_type = declared->declared_type;
     column.default_value = declared->default_value;
+    column.collation = declared->collation;
   }
   const auto known = state_.table(name);
   Layout layout = Layout::of(*known, columns, parts_.selection);
