@@ -119,6 +119,14 @@ class ManyTables(MirrorCase):
     def test_a_mirror_needs_only_one_reader(self):
         self.check_connection_limit(3)
 
+    def test_a_copy_needs_no_exported_snapshot(self):
+        job = self.job(f"{WIDE_TABLES} REVOKE EXECUTE ON FUNCTION pg_export_snapshot() FROM PUBLIC", WIDE, snapshot_only=True, jobs=3)
+        user = job.role("NOREPLICATION")
+        job.source(f"GRANT SELECT ON ALL TABLES IN SCHEMA public TO {user}")
+        job.capture["connection"] = job.source.uri(user)
+        self.assertNotIn("pg_export_snapshot", run_once(job))
+        self.assertEqual(job.differences(*WIDE), "")
+
     def test_an_unreadable_row_fails_only_its_table(self):
         script = "".join(f"CREATE TABLE {name} (v text); INSERT INTO {name} VALUES ('{name}');" for name in "abcd")
         job = self.job(rf"{script} INSERT INTO b VALUES (E'\x81')", "abcd", source_options="ENCODING WIN1252 LOCALE 'C'", snapshot_only=True)

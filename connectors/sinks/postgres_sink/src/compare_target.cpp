@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
 #include <map>
 
 #include <sluice/compare/arguments.hpp>
@@ -33,15 +35,14 @@ std::vector<std::string> count_tables(Connection& connection, const std::vector<
   std::vector<std::size_t> places(tables.size());
   for (std::size_t i = 0; i < tables.size(); ++i) {
     if (facts[i].empty()) continue;
+    pipeline.add("BEGIN");  // so that the tables' locks do not add up
     // An owner can lift forced row security for one transaction.
     const bool is_forced = facts[i].flag(0, 1);
-    if (is_forced) pipeline.add("BEGIN");
     if (is_forced) pipeline.add(fmt::format("ALTER TABLE {} NO FORCE ROW LEVEL SECURITY", tables[i]));
     places[i] = pipeline.add(sql::count_statement((facts[i].flag(0, 0) ? "ONLY " : "") + tables[i], limit));
-    if (is_forced) pipeline.add("ROLLBACK");
+    pipeline.add("ROLLBACK");
   }
-  const std::vector<Rows> results = pipeline.run_each();
-  for (const Rows& result : results) result.check();
+  const std::vector<Rows> results = pipeline.run();
   std::vector<std::string> counts(tables.size(), "null");
   for (std::size_t i = 0; i < tables.size(); ++i) {
     if (!facts[i].empty()) counts[i] = results[places[i]].text(0, 0);

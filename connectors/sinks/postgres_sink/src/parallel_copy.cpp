@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kParallelTableBytesMin = 8U << 20U;
 constexpr Duration kParallelLoginTime{3'000};  // the session's transaction is idle meanwhile
+constexpr Duration kParallelAllLoginsTime{8'000};
+constexpr Duration kParallelReconnectDelay{30'000};
 
 // A repeated row must be identical to the first, and nothing may reject it or act on it.
 constexpr const char* kToleratesRepeats = R"(
@@ -54,7 +56,7 @@ bool ParallelCopy::is_large(const std::string& table, std::size_t block_bytes) {
 
 void ParallelCopy::expect(std::size_t columns) {
   is_suitable_.reset();
-  if (table_.empty() || (has_connected_ && others_.empty())) return;
+  if (table_.empty() || (others_.empty() && !may_connect())) return;
   is_suitable_ = std::make_shared<bool>(false);
   sql_.enqueue(kToleratesRepeats, {table_, std::to_string(columns)},
                [result = is_suitable_](const Rows& rows) { *result = !rows.empty(); });
@@ -75,16 +77,18 @@ void ParallelCopy::connect() {
     other.set_timeout(config_.timeout);
     others_.push_back(std::move(other));
   };
-  while (others_.size() + 1 < jobs) {
+  const std::uint64_t deadline = deadline_after(context_, kParallelAllLoginsTime);
+  while (others_.size() + 1 < jobs && context_.monotonic_ns() < deadline) {
     if (is_refused(context_, open)) break;
   }
+  connect_at_ns_ = deadline_after(context_, kParallelReconnectDelay);
 }
 
 void ParallelCopy::begin(const std::string& statement, std::string_view header) {
   const std::shared_ptr<bool> is_suitable = std::exchange(is_suitable_, nullptr);
   is_spread_ = is_suitable && *is_suitable && !table_.empty();
   if (is_spread_) {
-    if (!std::exchange(has_connected_, true)) connect();
+    if (may_connect()) connect();
     // A waiting lock could queue behind a statement that waits for the session.
     const std::string start = fmt::format("BEGIN; LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE NOWAIT; {}", table_, statement);
     others_.remove_if([&](Connection& other) { return is_refused(context_, [&] { other.send(start); }); });
@@ -121,7 +125,8 @@ void ParallelCopy::finish(std::string_view trailer) {
 
 void ParallelCopy::close() {
   others_.clear();
-  has_connected_ = is_spread_ = false;
+  connect_at_ns_ = 0;
+  is_spread_ = false;
 }
 
 }  // namespace sluice::postgres

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <list>
 #include <map>
 #include <memory>
@@ -37,6 +38,8 @@ class ParallelCopy {
   [[nodiscard]] bool is_spread() const { return is_spread_; }
 
  private:
+  [[nodiscard]] bool may_connect() const { return context_.monotonic_ns() >= connect_at_ns_; }
+  // Opens the connections that are missing.
   void connect();
 
   Connection& sql_;
@@ -46,7 +49,7 @@ class ParallelCopy {
   std::map<std::string, std::size_t> bytes_;  // by table
   std::shared_ptr<bool> is_suitable_;         // the result of `expect`
   std::list<Connection> others_;
-  bool has_connected_ = false;
+  std::uint64_t connect_at_ns_ = 0;
   bool is_spread_ = false;
   std::size_t chunks_ = 0;
 };

@@ -16,6 +16,7 @@ constexpr std::size_t kRangeBytesMax = 6U << 20U;
 constexpr std::size_t kBlockBytes = 1U << 20U;
 constexpr std::size_t kSampleRows = 128;
 constexpr std::size_t kQueuedBlocksMax = 3;
+constexpr Duration kReaderLoginWait{3'000};
 constexpr Duration kStandbySlotWait{20'000};  // a busy primary logs its open transactions every 15 seconds
 
 // Reads one chunk.
@@ -159,6 +160,14 @@ bool ChunkReaders::hand_over(const std::shared_ptr<Chunk>& chunk) {
   return true;
 }
 
+// A full session pool accepts a login, but never responds. Only the last reader waits for it.
+ConnectionConfig ChunkReaders::login_config() {
+  ConnectionConfig login = static_cast<const ConnectionConfig&>(config_);
+  const std::scoped_lock lock(mutex_);
+  if (readers_ > 1) login.timeout = kReaderLoginWait;
+  return login;
+}
+
 void ChunkReaders::serve(const std::stop_token& stop) {
   std::optional<Connection> sql;
   while (true) {
@@ -170,7 +179,8 @@ void ChunkReaders::serve(const std::stop_token& stop) {
     if (const std::scoped_lock chunk_lock(chunk->mutex); chunk->abandoned) continue;
     try {
       if (!sql) {
-        sql.emplace(config_, context_, Connection::Kind::kSql, server_, stop).set_up(Workload::kSnapshotChunks);
+        sql.emplace(login_config(), context_, Connection::Kind::kSql, server_, stop).set_timeout(config_.timeout);
+        sql->set_up(Workload::kSnapshotChunks);
         if (holds_unchecked_text(*sql)) sql->query("SET client_encoding = SQL_ASCII");
       }
       if (!ChunkQuery(config_, context_, *sql, *chunk, stop).run()) sql.reset();

@@ -50,6 +50,7 @@ class ChunkReaders {
 
  private:
   void serve(const std::stop_token& stop);
+  [[nodiscard]] ConnectionConfig login_config();
   // Retires a reader that cannot connect, and leaves its chunk to the others. Returns false for the last reader.
   [[nodiscard]] bool hand_over(const std::shared_ptr<Chunk>& chunk);
 

@@ -16,6 +16,7 @@ constexpr std::uint64_t kAheadBytesAim = 20U << 20U;
 constexpr std::uint64_t kAheadBytesMax = 32U << 20U;  // rows can exceed their estimate
 constexpr std::size_t kAheadBlockBytes = 192U << 10U;
 constexpr Duration kAheadCancelCheck{50};
+constexpr Duration kAheadIdleMax{2'000};  // a sink may need the connection's place
 
 }  // namespace
 
@@ -29,15 +30,14 @@ bool BufferedRows::next(Tuple& row) {
 }
 
 ReadAhead::ReadAhead(const CdcConfig& config, const Context& context, Connection& sql, const std::vector<TableGroup>& groups,
-                     bool allows_typed_cells)
+                     std::int64_t jobs, bool allows_typed_cells)
     : config_(config), context_(context), server_(sql.same_server()), allows_typed_cells_(allows_typed_cells) {
   for (const TableGroup& group : groups) {
     tasks_.push_back({.group = group});
     if (tasks_.size() > 1 && group.bytes <= kGroupBytesMax) unclaimed_.push_back(&tasks_.back());
   }
-  const std::int64_t readers = std::min<std::int64_t>(config.jobs - 1, std::ssize(unclaimed_));
-  // An error would end the transaction, because a savepoint cannot export its snapshot.
-  if (readers == 0 || !sql.query("SELECT has_function_privilege('pg_export_snapshot()', 'EXECUTE')").flag(0, 0)) return;
+  const std::int64_t readers = std::min<std::int64_t>(jobs - 1, std::ssize(unclaimed_));
+  if (readers == 0) return;
   snapshot_ = sql.query("SELECT pg_export_snapshot()").text(0, 0);
   for (std::int64_t i = 0; i < readers; ++i) threads_.emplace_back(std::bind_front(&ReadAhead::serve, this));
 }
@@ -56,8 +56,24 @@ std::optional<BufferedRows> ReadAhead::take(std::size_t group) {
   return std::exchange(task.rows, std::nullopt);
 }
 
-// A migration that waits for the exporter's lock blocks this connection but not the exporter, so the lock timeout is short.
 void ReadAhead::serve(const std::stop_token& stop) {
+  while (await_task(stop)) {
+    if (!connect_and_read(stop)) return;
+  }
+}
+
+bool ReadAhead::must_wait() const {
+  return !unclaimed_.empty() && reserved_ + unclaimed_.front()->group.bytes > kAheadBytesAim;
+}
+
+bool ReadAhead::await_task(const std::stop_token& stop) {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, stop, [this] { return !must_wait(); });
+  return !stop.stop_requested() && !unclaimed_.empty();
+}
+
+// A migration that waits for the exporter's lock blocks this connection but not the exporter, so the lock timeout is short.
+bool ReadAhead::connect_and_read(const std::stop_token& stop) {
   Task* task = nullptr;
   try {
     Connection sql(config_, context_, Connection::Kind::kSql, server_, stop);
@@ -69,15 +85,17 @@ void ReadAhead::serve(const std::stop_token& stop) {
       if (!rows) break;
       complete(*std::exchange(task, nullptr), std::move(rows));
     }
+    if (task == nullptr) return true;
   } catch (const std::exception& error) {
     context_.log(LogLevel::kDebug, fmt::format("reading on with one connection fewer: {}", error.what()));
   }
   if (task != nullptr) complete(*task, std::nullopt);
+  return false;
 }
 
 ReadAhead::Task* ReadAhead::claim(const std::stop_token& stop) {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, stop, [this] { return unclaimed_.empty() || reserved_ + unclaimed_.front()->group.bytes <= kAheadBytesAim; });
+  if (!changed_.wait_for(lock, stop, kAheadIdleMax, [this] { return !must_wait(); })) return nullptr;
   if (stop.stop_requested() || unclaimed_.empty()) return nullptr;
   Task* const task = unclaimed_.front();
   unclaimed_.pop_front();

@@ -37,7 +37,7 @@ class ReadAhead {
   static constexpr std::uint64_t kGroupBytesMax = 12U << 20U;
 
   // Exports the snapshot of `sql`, which must be outside any savepoint, if a group after the first can be read ahead.
-  ReadAhead(const CdcConfig& config, const Context& context, Connection& sql, const std::vector<TableGroup>& groups,
+  ReadAhead(const CdcConfig& config, const Context& context, Connection& sql, const std::vector<TableGroup>& groups, std::int64_t jobs,
             bool allows_typed_cells);
   ReadAhead(const ReadAhead&) = delete;
   ReadAhead& operator=(const ReadAhead&) = delete;
@@ -55,7 +55,13 @@ class ReadAhead {
   };
 
   void serve(const std::stop_token& stop);
-  // Waits for memory. Returns null if no task is left.
+  // Whether the next task lacks memory. The caller holds the mutex.
+  [[nodiscard]] bool must_wait() const;
+  // Waits for memory. Returns false if no task is left.
+  [[nodiscard]] bool await_task(const std::stop_token& stop);
+  // Keeps a connection for as long as it can claim tasks. Returns false after a failure.
+  [[nodiscard]] bool connect_and_read(const std::stop_token& stop);
+  // Waits briefly for memory. Returns null if none becomes free, or if no task is left.
   [[nodiscard]] Task* claim(const std::stop_token& stop);
   // Returns nothing if the rows exceed the memory. The connection is then unusable.
   [[nodiscard]] std::optional<BufferedRows> read(Connection& sql, Task& task);

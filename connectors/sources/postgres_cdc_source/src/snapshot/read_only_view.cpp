@@ -51,7 +51,15 @@ std::int64_t ReadOnlyView::read_position() {
 ReadOnlyView::Listing ReadOnlyView::list() {
   sql_.query(kBeginSnapshot);
   Listing listing = describe();
-  sql_.query("COMMIT");
+  // A savepoint cannot export its snapshot, so a refusal would end the transaction that reads the tables.
+  exports_snapshot_ = config_.jobs > 1 && tables_.size() > 1;
+  try {
+    sql_.query(exports_snapshot_ ? "SELECT pg_export_snapshot(); COMMIT" : "COMMIT");
+  } catch (const SqlError&) {
+    if (PQtransactionStatus(sql_.get()) != PQTRANS_INERROR) throw;
+    exports_snapshot_ = false;
+    sql_.query("ROLLBACK");
+  }
   return listing;
 }
 
@@ -158,7 +166,7 @@ void ReadOnlyView::expect(const std::deque<std::size_t>& tables) {
   }
   // select() cannot use the connection between the tables of a group.
   if (!due.empty()) due.front()->types->look_up(sql_);
-  reads_.emplace(config_, context_, sql_, std::move(due), locked_);
+  reads_.emplace(config_, context_, sql_, std::move(due), locked_, exports_snapshot_ ? config_.jobs : 1);
 }
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit, std::int64_t time_us) {

@@ -49,6 +49,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   std::vector<std::string> utc_cells_;
   cdc::PaddingTrimmer trimmer_;
   bool allows_typed_cells_ = false;
+  bool exports_snapshot_ = false;
   std::set<Oid> locked_;
   std::optional<TableReads> reads_;
 };

@@ -29,8 +29,8 @@ std::map<Oid, std::uint64_t> estimate_bytes(Connection& sql, const std::set<Oid>
 }  // namespace
 
 TableReads::TableReads(const CdcConfig& config, const Context& context, Connection& sql,
-                       std::vector<std::shared_ptr<const TableDefinition>> tables, const std::set<Oid>& locked)
-    : config_(config), context_(context), sql_(sql), tables_(std::move(tables)) {
+                       std::vector<std::shared_ptr<const TableDefinition>> tables, const std::set<Oid>& locked, std::int64_t jobs)
+    : config_(config), context_(context), sql_(sql), jobs_(jobs), tables_(std::move(tables)) {
   form_groups(locked);
 }
 
@@ -53,7 +53,7 @@ void TableReads::form_groups(const std::set<Oid>& locked) {
 }
 
 void TableReads::open(const TableDefinition& table, const Key& after, bool allows_typed_cells) {
-  if (!ahead_) ahead_.emplace(config_, context_, sql_, groups_, allows_typed_cells);
+  if (!ahead_) ahead_.emplace(config_, context_, sql_, groups_, jobs_, allows_typed_cells);
   if (unopened_.empty()) {
     unopened_ = groups_.at(next_group_).tables;
     buffered_ = ahead_->take(next_group_++);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <set>
@@ -16,9 +17,9 @@ namespace sluice::postgres {
 // A SqlError concerns the current table. After kLeaveSavepoint, the next table can be opened.
 class TableReads {
  public:
-  // `locked` has the tables that the connection has locked.
+  // `locked` has the tables that the connection has locked. If `jobs` exceeds 1, the server must be able to export a snapshot.
   TableReads(const CdcConfig& config, const Context& context, Connection& sql, std::vector<std::shared_ptr<const TableDefinition>> tables,
-             const std::set<Oid>& locked);
+             const std::set<Oid>& locked, std::int64_t jobs);
 
   // Starts the next table of the list. Only the first can have a key in `after`.
   void open(const TableDefinition& table, const Key& after, bool allows_typed_cells);
@@ -31,6 +32,7 @@ class TableReads {
   const CdcConfig& config_;
   const Context& context_;
   Connection& sql_;
+  const std::int64_t jobs_;
   const std::vector<std::shared_ptr<const TableDefinition>> tables_;
   std::vector<TableGroup> groups_;
   std::size_t next_group_ = 0;

@@ -16,9 +16,13 @@ using Overlaid = RecentChanges::Overlay::Result;
 
 constexpr std::size_t kChunkBytesAim = 2U << 20U;
 constexpr std::size_t kKeysPerChunk = 100;
-constexpr std::size_t kPauseStreamBytes = 16U << 20U;
-constexpr std::size_t kRecentBytesMax = 32U << 20U;
+constexpr std::size_t kRecentBytesTotal = 64U << 20U;
 constexpr Duration kInvisibleRetry{50};
+
+// One table's share, because `jobs` tables are read at a time.
+std::size_t recent_bytes_max(const CdcConfig& config) {
+  return kRecentBytesTotal / std::max<std::size_t>(static_cast<std::size_t>(config.jobs), 2);
+}
 
 }  // namespace
 
@@ -44,7 +48,7 @@ bool TableSnapshot::is_current() const {
 }
 
 bool TableSnapshot::pauses_stream() const {
-  return key_.empty() && stored().step == SnapshotStep::kReading && (exclusive_ || recent_.bytes() >= kPauseStreamBytes);
+  return key_.empty() && stored().step == SnapshotStep::kReading && (exclusive_ || recent_.bytes() >= recent_bytes_max(parts_.config) / 2);
 }
 
 // The stream must not wait for the limit.
@@ -58,7 +62,7 @@ bool TableSnapshot::intercept(const pgoutput::Change* change, const Stamp& stamp
   if (overflowed_ || (visibility_ && visibility_->sees(transaction))) return holds_back;
   if (!required_.empty() && required_.back().xid == transaction.xid) return false;
   recent_.add(change, stamp);
-  if (recent_.bytes() < kRecentBytesMax) return holds_back;
+  if (recent_.bytes() < recent_bytes_max(parts_.config)) return holds_back;
   recent_ = {};
   overflowed_ = holds_back;
   if (!holds_back) start_over_from_cursor();
