@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fmt/format.h>
-
 #include <map>
+
+#include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/compared_table.hpp"
