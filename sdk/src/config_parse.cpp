@@ -5,6 +5,7 @@
 #include <charconv>
 #include <cmath>
 #include <limits>
+#include <stdexcept>
 
 #include <sluice/binding_schema.hpp>
 #include <sluice/duration.hpp>
@@ -272,7 +273,11 @@ void read_fields(const Schema& schema, const json::object& object, const std::st
       if (value != nullptr && !value->is_object()) wrong_type(here, "a table", *value);
       read_object(*field.section, value == nullptr ? json::object() : value->get_object(), here, field.descend(out));
     } else if (value != nullptr) {
-      field.set(out, read_value(field, here, *value));
+      try {
+        field.set(out, read_value(field, here, *value));
+      } catch (const std::invalid_argument& error) {
+        throw ConfigError(here, error.what());
+      }
     } else if (field.required) {
       throw ConfigError(here, "required key \"" + field.name + "\" is missing", field.description);
     } else {

@@ -14,8 +14,8 @@
 //
 // From it come parse_config (an unknown key, a wrong type, a value out of range is a ConfigError with its JSON pointer), config_schema
 // (JSON Schema) and config_table (the README's table). Types: bool, whole numbers, double, std::string, enums with names, Duration, Size,
-// Secret, structs, std::vector of std::string or std::int64_t, std::map<std::string, std::string> and std::map<std::string, Secret>. [any
-// thread]
+// Secret, structs, std::vector of std::string or std::int64_t, std::map<std::string, std::string> and std::map<std::string, Secret>.
+// <sluice/settings/times.hpp> adds dates and times. [any thread]
 #pragma once
 
 #include <memory>
@@ -106,6 +106,9 @@ class Binding {
     if constexpr (detail::Ranged<T> || detail::Sized<T>) {
       field.min = detail::to_value(limits.min);
       field.max = detail::to_value(limits.max);
+    } else if constexpr (detail::ParsedText<T>) {
+      field.min = detail::to_value(1);
+      field.max = detail::to_value(Length{}.max);
     } else if constexpr (detail::NamedEnum<T>) {
       for (const auto& entry : enum_names(T{})) field.names.emplace_back(entry.name);
     }
@@ -115,6 +118,7 @@ class Binding {
   template <typename T>
   static void set_fallback(detail::Field& field, const T& fallback) {
     field.required = false;
+    if constexpr (detail::ParsedText<T>) field.min = detail::to_value(fallback.to_string().empty() ? 0 : 1);
     field.fallback = detail::to_value(fallback);
   }
 

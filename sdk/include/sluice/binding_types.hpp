@@ -58,8 +58,14 @@ concept AnyMap = std::same_as<T, TextMap> || std::same_as<T, SecretMap>;
 template <typename T>
 concept Sized =
     std::same_as<T, std::string> || std::same_as<T, Secret> || std::same_as<T, TextList> || std::same_as<T, IntegerList> || AnyMap<T>;
+// Written as a string. T::parse throws std::invalid_argument, with a text such as "must be a date".
 template <typename T>
-concept Bindable = Ranged<T> || Sized<T> || NamedEnum<T> || std::same_as<T, bool>;
+concept ParsedText = requires(const T& value, std::string_view text) {
+  { T::parse(text) } -> std::same_as<T>;
+  { value.to_string() } -> std::same_as<std::string>;
+};
+template <typename T>
+concept Bindable = Ranged<T> || Sized<T> || ParsedText<T> || NamedEnum<T> || std::same_as<T, bool>;
 
 struct Unlimited {};
 // Accepts the limits of an unsupported type, so that the compiler reaches the static_assert that names the mistake.
@@ -81,7 +87,7 @@ template <Bindable T>
   if constexpr (std::same_as<T, bool>) return FieldType::kBool;
   if constexpr (WholeNumber<T>) return FieldType::kInteger;
   if constexpr (std::same_as<T, double>) return FieldType::kNumber;
-  if constexpr (std::same_as<T, std::string>) return FieldType::kText;
+  if constexpr (std::same_as<T, std::string> || ParsedText<T>) return FieldType::kText;
   if constexpr (NamedEnum<T>) return FieldType::kEnum;
   if constexpr (std::same_as<T, Duration>) return FieldType::kDuration;
   if constexpr (std::same_as<T, Size>) return FieldType::kSize;
@@ -108,6 +114,8 @@ template <Bindable T>
     return to_int64(value.bytes);
   } else if constexpr (std::same_as<T, Secret>) {
     return std::string(value.reveal());
+  } else if constexpr (ParsedText<T>) {
+    return value.to_string();
   } else if constexpr (NamedEnum<T>) {
     for (const auto& entry : enum_names(value)) {
       if (entry.value == value) return std::string(entry.name);
@@ -139,6 +147,8 @@ void from_value(Value&& value, T& out) {
     for (const auto& entry : enum_names(out)) {
       if (entry.name == std::get<std::string>(value)) out = entry.value;
     }
+  } else if constexpr (ParsedText<T>) {
+    out = T::parse(std::get<std::string>(value));
   } else if constexpr (AnyMap<T>) {
     out.clear();
     for (auto& [name, text] : std::get<TextPairs>(value)) out.emplace(std::move(name), std::move(text));
