@@ -158,7 +158,7 @@ std::span<const ErrorInfo> outcome_codes() {
        "The Python connector needs JSON, and the payload is not. The record is handled by `failure.record`."},
       {"record.not_utf8", kInvalidInput,
        "The Python connector needs UTF-8 text, and the payload is not. The record is handled by `failure.record`."},
-      {"record.rejected", kInvalidInput, "A Python source rejected the item. The message gives its reason."},
+      {"record.rejected", kInvalidInput, "The source rejected the item. The message gives its reason."},
       {"record.tombstone", kInvalidInput,
        "The Python connector needs a payload, and the record has none. It is handled by `failure.record`."},
       {"record.unencodable", kInvalidInput,

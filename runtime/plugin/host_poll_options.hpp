@@ -4,6 +4,7 @@
 #include <sluice/abi/blocks.h>
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/rejection.h>
 
 #include "runtime/plugin/host_table.hpp"
 #include "runtime/plugin/poll_writer.hpp"
@@ -18,6 +19,7 @@ class HostPollOptions {
     host.offer(SLUICE_EXTENSION_POLL_OPTIONS, &table_);
     host.offer(SLUICE_EXTENSION_RECORD_LIMIT, &limit_table_);
     host.offer(SLUICE_EXTENSION_BLOCKS, &blocks_table_);
+    host.offer(SLUICE_EXTENSION_REJECTION, this);
   }
   HostPollOptions(const HostPollOptions&) = delete;
   HostPollOptions& operator=(const HostPollOptions&) = delete;

@@ -12,6 +12,7 @@
 #include <sluice/abi/blocks.h>
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/rejection.h>
 #include <sluice/abi/splits.h>
 #include <sluice/abi/version.h>
 #include <sluice/utf8.hpp>
@@ -239,7 +240,8 @@ bool host_has_extension(std::string_view id) {
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS ||
          id == SLUICE_EXTENSION_POLL_OPTIONS || id == SLUICE_EXTENSION_TABLES || id == SLUICE_EXTENSION_RECORD_LIMIT ||
          id == SLUICE_EXTENSION_ACTIONS || id == SLUICE_EXTENSION_LASTING_CONDITIONS || id == SLUICE_EXTENSION_ONE_OFF ||
-         id == SLUICE_EXTENSION_SECRET_STATE || id == SLUICE_EXTENSION_TOPIC_COPY || id == SLUICE_EXTENSION_BLOCKS;
+         id == SLUICE_EXTENSION_SECRET_STATE || id == SLUICE_EXTENSION_TOPIC_COPY || id == SLUICE_EXTENSION_BLOCKS ||
+         id == SLUICE_EXTENSION_REJECTION;
 }
 
 }  // namespace sluice::plugin

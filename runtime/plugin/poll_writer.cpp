@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <sluice/abi/blocks.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/abi/rejection.h>
 #include <sluice/blocks/block.hpp>
 
 #include "runtime/base/text.hpp"
@@ -20,7 +21,7 @@ namespace {
 // it is above max_record_bytes.
 constexpr std::uint64_t kPartBytesMax = 1ULL << 30;
 
-constexpr std::uint16_t kSourceFlags = SLUICE_RECORD_HAS_KEY | SLUICE_RECORD_HAS_PAYLOAD;
+constexpr std::uint16_t kSourceFlags = SLUICE_RECORD_HAS_KEY | SLUICE_RECORD_HAS_PAYLOAD | SLUICE_RECORD_IS_REJECTED;
 
 bool has_length_without_bytes(sluice_bytes bytes) {
   return bytes.ptr == nullptr && bytes.len > 0;
@@ -37,6 +38,17 @@ Outcome unencodable(std::string_view code, std::string text) {
   outcome.code = code;
   outcome.text = std::move(text);
   return outcome;
+}
+
+Outcome rejection_outcome(sluice_bytes reason, const std::vector<std::string>& secrets) {
+  constexpr std::string_view kCode = "record.rejected";
+  sluice_outcome why{};
+  why.struct_size = sizeof why;
+  why.outcome_class = SLUICE_CLASS_PERMANENT;
+  why.scope = SLUICE_SCOPE_RECORD;
+  why.code = {kCode.data(), kCode.size()};
+  why.text = {reinterpret_cast<const char*>(reason.ptr), reason.len};
+  return read_outcome(&why, secrets);
 }
 
 }  // namespace
@@ -109,6 +121,7 @@ std::string PollWriter::malformed(const sluice_record& record) {
   if ((record.flags & SLUICE_RECORD_HAS_KEY) == 0 && record.key.len > 0) return "has a key, but its flags say that it has none";
   if ((record.flags & SLUICE_RECORD_HAS_PAYLOAD) == 0 && record.payload.len > 0) return "has a payload, but its flags say that it has none";
   if (record.headers == nullptr && record.header_count > 0) return "has headers with a count but no array";
+  if ((record.flags & SLUICE_RECORD_IS_REJECTED) != 0 && record.header_count == 0) return "is rejected, but has no header with the reason";
   for (const auto& [name, part] : {std::pair("key", record.key), std::pair("payload", record.payload)}) {
     if (part.len > kPartBytesMax) return fmt::format("has a {} of {} bytes", name, part.len);
   }
@@ -139,6 +152,10 @@ std::int32_t PollWriter::append(const sluice_record& record, std::uint32_t outpu
                                                                         : std::optional(std::string_view(header.name.ptr, header.name.len));
     if (!name || has_length_without_bytes(header.value)) {
       return blame(fmt::format("record {} of the poll has a header with a length but no bytes", report_.records));
+    }
+    if ((record.flags & SLUICE_RECORD_IS_REJECTED) != 0 && &header == &record.headers[record.header_count - 1]) {
+      fault = rejection_outcome(header.value, secrets_);
+      break;
     }
     const Result<void> added = headers_.add(*name, bytes_of(header.value));
     if (!added) {

@@ -36,7 +36,7 @@ class PollWriter {
   [[nodiscard]] std::uint64_t max_record_bytes() const;
   // Where the next append goes; empty for the output's own topic.
   [[nodiscard]] const std::string& topic() const { return topic_; }
-  // Applies failure.record to the next appended record. Only the process protocol has this operation, so the ABI's table lacks it.
+  // Applies failure.record to the next appended record. The process protocol uses it; the ABI has sluice.rejection/1.
   // Returns false unless `writer` belongs to a PollWriter and `why` is a permanent error of a record.
   [[nodiscard]] static bool reject_next(const sluice_source_writer& writer, const sluice_outcome& why);
   // `failure`: the verdict on the call's status.

@@ -8,6 +8,7 @@
 
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/rejection.h>
 #include <sluice/abi/topic_copy.h>
 #include <sluice/abi/traits.h>
 #include <sluice/connector/topic_copy.hpp>
@@ -93,11 +94,28 @@ void SourceWriter::begin_split() {
 }
 
 AppendResult SourceWriter::append(const SourceRecord& record, Route route) {
+  return append_with_flags(record, route, 0);
+}
+
+bool SourceWriter::can_reject() const {
+  return detail::host_extension<void>(host_, SLUICE_EXTENSION_REJECTION) != nullptr;
+}
+
+AppendResult SourceWriter::reject(SourceRecord record, std::string_view reason, Route route) {
+  if (!can_reject()) {
+    throw FatalError("plugin.unsupported_extension", "this host cannot reject an item: " + std::string(reason), {.hint = "upgrade Sluice"});
+  }
+  std::vector<Header> headers(record.headers.begin(), record.headers.end());
+  headers.emplace_back("reason", reason);
+  record.headers = headers;
+  return append_with_flags(record, route, SLUICE_RECORD_IS_REJECTED) == AppendResult::kFull ? AppendResult::kFull : AppendResult::kOk;
+}
+
+AppendResult SourceWriter::append_with_flags(const SourceRecord& record, Route route, unsigned flags) {
   begin_split();
   if (record.topic != topic_) select_topic(record.topic);
   sluice_record abi{};
   abi.struct_size = sizeof abi;
-  unsigned flags = 0;
   if (record.key) flags |= SLUICE_RECORD_HAS_KEY;
   if (record.payload) flags |= SLUICE_RECORD_HAS_PAYLOAD;
   abi.flags = static_cast<std::uint16_t>(flags);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/testing/source_driver.hpp>
 
+#include <sluice/abi/rejection.h>
+
 #include "running_poll.hpp"
 #include "test_batch.hpp"
 
@@ -9,7 +11,8 @@ namespace {
 
 bool is_broken(const sluice_record& record) {
   if (record.struct_size < sizeof(sluice_record)) return true;
-  if ((record.flags & ~(SLUICE_RECORD_HAS_KEY | SLUICE_RECORD_HAS_PAYLOAD)) != 0) return true;
+  if ((record.flags & ~(SLUICE_RECORD_HAS_KEY | SLUICE_RECORD_HAS_PAYLOAD | SLUICE_RECORD_IS_REJECTED)) != 0) return true;
+  if ((record.flags & SLUICE_RECORD_IS_REJECTED) != 0 && record.header_count == 0) return true;
   const auto null_with_length = [](const void* ptr, std::uint64_t len) { return ptr == nullptr && len != 0; };
   if (null_with_length(record.key.ptr, record.key.len) || null_with_length(record.payload.ptr, record.payload.len)) return true;
   if (null_with_length(record.headers, record.header_count)) return true;
@@ -54,6 +57,13 @@ struct SourceDriver::Running : RunningPoll {
     }
     const auto partitions = static_cast<std::int32_t>(poll.limits.partitions);
     if (output >= poll.limits.outputs || partition < SLUICE_ANY_PARTITION || partition >= partitions) return SLUICE_APPEND_INVALID;
+    if ((record->flags & SLUICE_RECORD_IS_REJECTED) != 0) {
+      RejectedRecord& rejected = poll.report.rejected.emplace_back();
+      rejected.record = copied(*record);
+      rejected.reason = rejected.record.headers.back().second;
+      rejected.record.headers.pop_back();
+      return SLUICE_APPEND_TOO_LARGE;
+    }
     const std::uint64_t bytes = bytes_of(*record);
     if (bytes > poll.limits.max_record_bytes) {
       ++poll.report.too_large;
@@ -163,6 +173,13 @@ std::pair<std::optional<std::string>, std::optional<Outcome>> SourceDriver::migr
 }
 
 PollReport SourceDriver::poll(const PollLimits& limits) {
+  PollReport report = call_poll(limits);
+  const bool has_only_rejected = !report.rejected.empty() && report.records.empty() && report.too_large == 0 && !report.result_requested;
+  if (has_only_rejected && in_flight_.size() == 1) report.failure = ack();
+  return report;
+}
+
+PollReport SourceDriver::call_poll(const PollLimits& limits) {
   const CallOrder::Call running(order_, CallOrder::State::kOpen, "poll");
   if (paused_) throw ContractViolation("poll of a paused source");
   if (in_flight_.size() >= max_batches_in_flight_) throw ContractViolation("poll with max_batches_in_flight batches without a result");
@@ -193,9 +210,10 @@ PollReport SourceDriver::poll(const PollLimits& limits) {
   report.failure = checked_status(host_, "poll", status, std::move(report.failure), cancelled_);
   if (report.failure) {
     report.records.clear();
+    report.rejected.clear();
     report.state.reset();
   }
-  if (!report.failure && (!report.records.empty() || report.too_large > 0 || report.result_requested))
+  if (!report.failure && (!report.records.empty() || !report.rejected.empty() || report.too_large > 0 || report.result_requested))
     in_flight_.push_back({request.batch_id, report.state, report.split});
   return report;
 }

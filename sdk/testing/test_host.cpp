@@ -5,6 +5,7 @@
 #include <chrono>
 #include <csignal>
 
+#include <sluice/abi/rejection.h>
 #include <sluice/abi/version.h>
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
@@ -114,6 +115,7 @@ const void* TestHost::extension(std::string_view id) const {
   if (id == SLUICE_EXTENSION_ONE_OFF) return is_one_off_ ? &one_off_table_ : nullptr;
   if (id == SLUICE_EXTENSION_POLL_OPTIONS) return &poll_options_;
   if (id == SLUICE_EXTENSION_RECORD_LIMIT) return &record_limit_;
+  if (id == SLUICE_EXTENSION_REJECTION) return this;
   if (id == SLUICE_EXTENSION_BLOCKS) return &blocks_;
   if (id == SLUICE_EXTENSION_TABLES) return &tables_table_;
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE ? flights_->table() : nullptr;

@@ -25,6 +25,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const source::Position position = source::Position::decode(text);
     if (source::Position::decode(position.encode()) != position) std::abort();
   });
+  may_reject([&] { (void)sluice::offsets_from_token(text); });
   sluice::HttpResult response;
   response.body = response.header_lines = text;
   source::Settings settings;
@@ -33,7 +34,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     settings.format = format;
     for (const char* records_field : {"", "a.c"}) {
       settings.records_field = records_field;
-      may_reject([&] { source::Page(settings).parse(response); });
+      may_reject([&] { source::Response(settings).parse(response); });
     }
   }
   return 0;

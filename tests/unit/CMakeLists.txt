@@ -30,6 +30,7 @@ sluice_unit_tests(runtime/http sluice::runtime_http)
 sluice_unit_tests(runtime/bench sluice::module_bench Boost::json)
 sluice_unit_tests(runtime/app sluice::runtime_app sluice::module_kafka_api)
 sluice_unit_tests(sdk sluice::sdk_testing)
+target_compile_definitions(unit_sdk PRIVATE SLUICE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 sluice_unit_tests(simulation/storage sluice::sim_storage)
 
 # A folder's own CMakeLists.txt declares a new test binary or extends one of those above.

@@ -10,6 +10,8 @@
 #include "runtime/base/crash_handler.hpp"
 #include "runtime/base/logging.hpp"
 
+#include <sluice/abi/rejection.h>
+
 namespace sluice::contract {
 namespace {
 
@@ -140,6 +142,7 @@ struct CheckedInstance::HostCalls {
     if (wanted == SLUICE_EXTENSION_CONDITIONS && instance.host_conditions_ != nullptr) return &instance.conditions_table_;
     if (wanted == SLUICE_EXTENSION_POLL_OPTIONS && instance.host_poll_options_ != nullptr) return &instance.poll_options_table_;
     if (wanted == SLUICE_EXTENSION_RECORD_LIMIT && instance.host_record_limit_ != nullptr) return &instance.record_limit_table_;
+    if (wanted == SLUICE_EXTENSION_REJECTION && instance.host_poll_options_ != nullptr) return &instance;
     if (wanted == SLUICE_EXTENSION_BLOCKS && instance.host_blocks_ != nullptr) return &instance.blocks_table_;
     if (wanted == SLUICE_EXTENSION_TABLES && instance.host_tables_ != nullptr) return &instance.tables_table_;
     if (wanted == SLUICE_EXTENSION_LASTING_CONDITIONS && instance.host_lasting_ != nullptr) return &instance.lasting_table_;

@@ -55,6 +55,10 @@ class SourceWriter {
 
   // Throws FatalError if the record is impossible: no such output or partition, or an invalid topic name.
   [[nodiscard]] AppendResult append(const SourceRecord& record, Route route = {});
+  // Emits an item that cannot become a record. The host applies failure.record to it, which by default makes it a dead letter. Returns
+  // kFull or kOk. Throws FatalError unless can_reject(), which is false in older hosts.
+  [[nodiscard]] AppendResult reject(SourceRecord record, std::string_view reason, Route route = {});
+  [[nodiscard]] bool can_reject() const;
   // Acts as append() for each row until the poll is full, and returns how many rows were taken. If rows remain, end the poll.
   // A block with more than PollRequest::max_records rows is never stored as a block.
   [[nodiscard]] std::uint32_t append_block(const SourceBlock& block, Route route = {});
@@ -75,6 +79,7 @@ class SourceWriter {
   // Tells the host whose poll this is, once something comes of it.
   void begin_split();
   void select_topic(std::string_view topic);
+  [[nodiscard]] AppendResult append_with_flags(const SourceRecord& record, Route route, unsigned flags);
 
   const sluice_source_writer& abi_;
   const sluice_host& host_;

@@ -56,6 +56,19 @@ JsonValue parse_json_response(const HttpResult& response, JsonDocument& document
   }
 }
 
+std::string quote_json(std::string_view utf8) {
+  std::string quoted;
+  append_json_string(utf8, quoted);
+  return quoted;
+}
+
+JsonValue json_element(JsonValue array, std::size_t index) {
+  for (const JsonValue value : array) {
+    if (index-- == 0) return value;
+  }
+  return {};
+}
+
 JsonValue require_array(JsonValue object, std::string_view name) {
   const JsonValue value = member_or_self(object, name);
   if (value.kind() != JsonKind::kArray) throw_wrong_shape(object, name, "an array");

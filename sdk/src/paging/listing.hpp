@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <sluice/context.hpp>
+#include <sluice/paging/bookmark.hpp>
 #include <sluice/paging/page.hpp>
 #include <sluice/paging/source.hpp>
 
@@ -67,6 +68,9 @@ using FetchChildren = std::function<Page(const ChildRequest&)>;
 
 [[nodiscard]] std::unique_ptr<Listing> make_oldest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
 [[nodiscard]] std::unique_ptr<Listing> make_newest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
+[[nodiscard]] std::unique_ptr<Listing> make_bookmark_listing(std::uint32_t page_size, FetchPage fetch);
+[[nodiscard]] Bookmark to_bookmark(const PagePosition& position);
+[[nodiscard]] PagePosition to_position(const Bookmark& bookmark);
 // Makes `inner` find items that appear up to `lookback` after its cursor has passed them.
 [[nodiscard]] std::unique_ptr<Listing> with_lookback(std::unique_ptr<Listing> inner, Context& context, const PagingOptions& options,
                                                      Duration lookback, FetchPage fetch);

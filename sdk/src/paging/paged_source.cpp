@@ -16,6 +16,7 @@ namespace {
 constexpr const char* kTiesCode = "paging.ties";
 
 Duration lookback_of(const PagingOptions& options) {
+  if (options.bookmarks) return Duration(0);
   return options.cursor_lookback.value_or(std::chrono::minutes(options.newest_first ? 1 : 0));
 }
 
@@ -31,16 +32,18 @@ bool blames_an_item(const Outcome& error) {
 class PagedSource::Reader {
  public:
   Reader(PagedSource& source, PagingOptions options)
-      : context_(source.context_),
+      : source_(source),
+        context_(source.context_),
         options_(options),
-        unreadable_(context_.counter("unreadable_items_total", "Items skipped because they cannot be converted to records")) {
+        unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")) {
     const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
     const auto fetch_now = [&source](const PageRequest& request) { return source.fetch(request); };
     const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
     const auto fetch_children = [this, &source](const ChildRequest& request) {
       return replay_.respond(request, [&](const ChildRequest& asked) { return source.fetch_children(asked); });
     };
-    items_.listing = make_listing(context_, options.page_size, fetch);
+    items_.listing =
+        options.bookmarks ? detail::make_bookmark_listing(options.page_size, fetch) : make_listing(context_, options.page_size, fetch);
     if (lookback_of(options) > Duration(0)) {
       items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
     }
@@ -48,6 +51,7 @@ class PagedSource::Reader {
   }
 
   void resume(std::string_view state) {
+    if (const std::optional<Bookmark> own = source_.bookmark_of(state)) return source_.set_bookmark(*own);
     std::optional<detail::SourcePosition> position = detail::SourcePosition::decode(state);
     if (!position || (position->pass && !options_.newest_first)) {
       throw FatalError("paging.corrupt_state",
@@ -55,18 +59,26 @@ class PagedSource::Reader {
                                 : "the stored state is neither a cursor nor a page token",
                        {.hint = "import a valid state, or run `sluice state reset` to read everything again"});
     }
+    if (options_.bookmarks && position->mark.cursor) {
+      throw FatalError("paging.corrupt_state", "the stored state is a cursor, but the source uses bookmarks",
+                       {.hint = "import a valid state, or run `sluice state reset` to read everything again"});
+    }
     // A window that lacks some emitted items would repeat them once the look-back is turned on again.
     if (lookback_of(options_) <= Duration(0)) position->window = {};
     acknowledged_.position = *std::move(position);
   }
+
+  [[nodiscard]] detail::PagePosition& mark() { return acknowledged_.position.mark; }
 
   void poll(const PollRequest& request, SourceWriter& writer) {
     const bool reads_children = !acknowledged_.position.children.empty();
     Level& level = reads_children ? children_ : items_;
     std::optional<std::size_t>& next = reads_children ? acknowledged_.next_child : acknowledged_.next_item;
     if (!next) {
-      if (level.due_ns > std::max(context_.monotonic_ns(), request.wait_until_ns)) return;
-      context_.wait_until_ns(level.due_ns);
+      const std::uint64_t deadline_ns = std::max(context_.monotonic_ns(), request.wait_until_ns);
+      const std::uint64_t due_ns = std::max(level.due_ns, source_.next_request_ns(deadline_ns));
+      if (due_ns > deadline_ns) return;
+      context_.wait_until_ns(due_ns);
       context_.set_finished(false);
       load_page(level);
       next = 0;
@@ -74,7 +86,15 @@ class PagedSource::Reader {
     staged_ = acknowledged_;
     if (reads_children) emit_page(children_, staged_.next_child, writer);
     if (staged_.position.children.empty()) emit_page(items_, staged_.next_item, writer);
-    if (staged_.position != acknowledged_.position) writer.set_state(staged_.position.encode());
+    const bool has_moved = staged_.position != acknowledged_.position;
+    if (options_.bookmarks) {
+      if (has_moved || writer.expects_result()) {
+        writer.checkpoint(source_.state_of(detail::to_bookmark(staged_.position.mark)).value_or(staged_.position.encode()));
+      }
+      if (options_.poll_interval > Duration(0) || items_.due_ns == 0) context_.wake();  // the next poll does the waiting
+    } else if (has_moved) {
+      writer.set_state(staged_.position.encode());
+    }
     if (writer.expects_result()) return;
     // A poll without records gets no result.
     acknowledge();
@@ -84,8 +104,7 @@ class PagedSource::Reader {
   void acknowledge() {
     acknowledged_ = std::move(staged_);
     if (items_.due_ns != 0 && !acknowledged_.next_item && acknowledged_.position.children.empty()) context_.set_finished(true);
-    const detail::PagePosition& mark = acknowledged_.position.mark;
-    const bool forgets = mark.cursor && mark.seen.size() >= detail::kSeenItemsMax;
+    const bool forgets = mark().cursor && mark().seen.size() >= detail::kSeenItemsMax;
     if (forgets == std::exchange(forgets_, forgets)) return;
     if (!forgets) return context_.clear_condition(kTiesCode);
     const char* const effect = options_.newest_first ? "a further one is found only if it is listed above them"
@@ -150,26 +169,27 @@ class PagedSource::Reader {
   bool emit(Level& level, std::size_t index, SourceWriter& writer) {
     const Item& item = level.page[index];
     if (item.skip) return true;
-    if (!item.problem.empty()) {
-      if (index >= level.reported) report_unreadable(item);
-      level.reported = std::max(level.reported, index + 1);
-      return true;
-    }
     headers_.clear();
     for (const auto& [name, value] : item.headers) headers_.emplace_back(name, value);
     SourceRecord record{.headers = headers_, .origin_timestamp_us = item.event_time_us, .format = item.format, .topic = item.topic};
     if (item.key) record.key = *item.key;
     if (!item.tombstone) record.payload = item.payload;
-    return writer.append(record) != AppendResult::kFull;
+    if (item.problem.empty()) return writer.append(record) != AppendResult::kFull;
+    if (writer.can_reject() && writer.reject(record, item.problem) == AppendResult::kFull) return false;
+    if (index < level.reported) return true;
+    level.reported = index + 1;
+    unreadable_.add();
+    if (!writer.can_reject()) report_skipped(item);
+    return true;
   }
 
-  void report_unreadable(const Item& item) {
+  void report_skipped(const Item& item) {
     const std::string text = "skipped " + (item.cursor ? "the item at " + item.cursor->to_string() : "an item") + ": " + item.problem;
-    unreadable_.add();
     context_.log(LogLevel::kWarn, text);
     context_.set_condition({.code = "paging.skipped", .text = text, .hint = "the log lists every skipped item"});
   }
 
+  PagedSource& source_;
   Context& context_;
   PagingOptions options_;
   Counter unreadable_;
@@ -198,6 +218,14 @@ void PagedSource::poll(const PollRequest& request, SourceWriter& writer) {
 
 void PagedSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
   if (result == BatchResult::kAcked) reader_->acknowledge();
+}
+
+Bookmark PagedSource::bookmark() const {
+  return detail::to_bookmark(reader_->mark());
+}
+
+void PagedSource::set_bookmark(const Bookmark& position) {
+  reader_->mark() = detail::to_position(position);
 }
 
 Page PagedSource::fetch_children(const ChildRequest& request) {

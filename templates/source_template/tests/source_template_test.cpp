@@ -53,6 +53,7 @@ TEST(SourceTemplateTest, PassesADraftAndAnItemWithoutAName) {
   const PollReport report = source.poll();
   ASSERT_EQ(report.records.size(), 1U);
   EXPECT_EQ(report.records[0].payload, api.items[2]);
+  EXPECT_EQ(report.rejected.at(0).reason, "it has no name");
 }
 
 // The SDK's cases: restarts, rejected batches, corrupt state and dropped connections.

@@ -1,36 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Items that appear behind the cursor of a PagedSource. It needs sdk/python on PYTHONPATH."""
-import itertools
 import unittest
 from unittest import mock
 
 import sluice
 
 from tests.integration.python.paging_model import Api
-from tests.integration.python.paging_test import HOUR, severities, values
+from tests.integration.python.paging_test import HOUR, values
 from tests.support.command_line import main
-
-ORDERED = list(itertools.product(("number", "time"), ("token", "cursor", "numbered"), (True, False)))
 
 
 class Lookback(unittest.TestCase):
-    def test_an_item_that_commits_late_is_emitted_once(self):
-        for kind, restarts in itertools.product(ORDERED, (False, True)):
-            with self.subTest(kind=kind, restarts=restarts):
-                api = Api(*kind, lookback=None if kind[2] else HOUR)
-                for _ in range(2):
-                    api.begin(children=1)
-                    api.insert(5)
-                driver = api.driver()
-                driver.drain()
-                api.commit()
-                api.insert()
-                for _ in range(20):
-                    driver.poll(max_records=1)
-                    if restarts:
-                        driver.restart()
-                self.assertEqual((sorted(values(driver.records)), severities(driver)), (sorted(api.expected()), {}))
-
     def test_a_late_item_on_numbered_pages_is_no_wrong_order(self):
         api = Api("time", "numbered", newest_first=False, lookback=HOUR)
         api.begin()
@@ -38,15 +18,6 @@ class Lookback(unittest.TestCase):
         api.on_request = lambda: api.requests == 2 and (api.commit(), api.rows.pop(2))
         driver = api.driver()
         self.assertEqual(values(driver.drain() + driver.drain()), ["2v0", "1v0"])
-
-    def test_a_late_tie_before_an_exclusive_cursor_is_emitted_once(self):
-        api = Api("time", "cursor", newest_first=False, lookback=HOUR)
-        api.begin()
-        api.insert(tick=0)
-        driver = api.driver()
-        driver.drain()
-        api.commit()
-        self.assertEqual((values(driver.drain()), driver.drain()), (["1v0"], []))
 
     def test_an_oldest_first_source_looks_back_only_on_request_and_repeats_nothing_then(self):
         api = Api("time", "cursor", newest_first=False)

@@ -17,6 +17,8 @@ class Row:
     time: int
     children: int = 0  # of each kind
     version: int = 0
+    is_rejected: bool = False
+    is_unwanted: bool = False
 
 
 @dataclasses.dataclass
@@ -54,7 +56,7 @@ class Api:
         row.time, row.version = self.clock, row.version + 1
 
     def expected(self):
-        rows = self.rows.values()
+        rows = [row for row in self.rows.values() if not row.is_rejected and not row.is_unwanted]
         return {f"{row.id}v{row.version}" for row in rows} | {f"{row.id}{kind}{n}" for row in rows for kind in "ab" for n in range(row.children)}
 
     def driver(self):
@@ -122,4 +124,5 @@ class Api:
 
     def _records(self, rows):
         return [sluice.Record(f"{row.id}v{row.version}", key=row.id, children={"a": row.id, "b": row.id} if row.children else None,
+                              problem="bad" if row.is_rejected else None, skip=row.is_unwanted,
                               cursor={"number": row.id, "time": (row.time, row.id), "opaque": str(row.id), "none": None}[self.cursor]) for row in rows]

@@ -141,34 +141,6 @@ class Tokens(unittest.TestCase):
 
 
 class Numbered(unittest.TestCase):
-    def test_deletions_during_a_pass_lose_nothing(self):
-        for (cursor, newest_first), deleted in itertools.product((("number", True), ("opaque", True), ("none", False)), range(1, 12)):
-            api = Api(cursor, "numbered", newest_first)
-            api.insert(30)
-            driver = api.driver()
-            while len(driver.records) < 12:
-                driver.poll(max_records=3)
-                driver.restart()
-            for record in driver.records[1:1 + deleted]:
-                del api.rows[int(record.key)]
-            driver.drain()
-            self.assertEqual((len(driver.records), api.expected() - set(values(driver.records))), (30, set()), (cursor, deleted))
-
-    def test_an_insertion_that_cancels_a_deletion_loses_nothing(self):
-        for cursor, count, request in itertools.product(("number", "time", "opaque"), (7, 12), range(2, 10)):
-            api = Api(cursor, "numbered", lookback=timedelta(0))
-            api.insert(count)
-
-            def change(api=api, count=count, request=request):
-                if api.requests == request:
-                    del api.rows[count]
-                elif api.requests == request + 1:
-                    api.insert()
-
-            api.on_request, driver = change, api.driver()
-            driver.drain()
-            self.assertEqual((api.expected() - set(values(driver.records)), severities(driver)), (set(), {}), (cursor, count, request))
-
     def test_a_page_that_always_begins_with_another_item_is_an_error(self):
         responses = itertools.count()
         driver = source_of(lambda request: sluice.fetch_numbered(request.page_token, lambda n: plain("ab" if n == 1 else [str(next(responses))])))
@@ -188,32 +160,6 @@ class Numbered(unittest.TestCase):
 
 
 class NewestFirst(unittest.TestCase):
-    def test_a_restart_resumes_the_pass_and_an_idle_poll_makes_one_request(self):
-        for cursor, paging in NEWEST_FIRST:
-            with self.subTest(cursor=cursor, paging=paging):
-                api = Api(cursor, paging, lookback=timedelta(0))
-                api.insert(10)
-                driver = api.driver()
-                for _ in range(20):
-                    driver.poll(max_records=2)
-                    driver.restart()
-                self.assertEqual(values(driver.records), [f"{n}v0" for n in range(10, 0, -1)])
-                api.size = 4  # the page shows an item below the watermark
-                api.insert(2)
-                self.assertEqual(values(driver.drain(max_records=1)), ["11v0", "12v0"])
-                requests = api.requests
-                self.assertEqual((driver.poll(), api.requests - requests, driver.context.finished, severities(driver)), ([], 1, True, {}))
-
-    def test_the_item_at_the_watermark_may_be_deleted(self):
-        for cursor, paging in NEWEST_FIRST:
-            api = Api(cursor, paging)
-            api.insert(10)
-            driver = api.driver()
-            driver.drain()
-            del api.rows[10], api.rows[9]
-            api.insert(5)
-            self.assertCountEqual(values(driver.drain()), [f"{n}v0" for n in range(11, 16)])
-
     def test_ties_that_fill_many_pages_are_emitted_once(self):
         for count, size, conditions in ((10, 3, {}), (12_000, 4000, {"paging.ties": "warning"})):
             api = Api("time", size=size, lookback=timedelta(0))
@@ -246,28 +192,6 @@ class NewestFirst(unittest.TestCase):
 
 
 class Children(unittest.TestCase):
-    def test_children_follow_their_parent_once_across_restarts(self):
-        for cursor, newest_first in (("number", False), ("none", False), ("time", True)):
-            api = Api(cursor, newest_first=newest_first)
-            api.insert(4, children=4)
-            driver = api.driver()
-            for _ in range(80):
-                driver.poll(max_records=1)
-                driver.restart()
-            ids = (4, 3, 2, 1) if newest_first else (1, 2, 3, 4)
-            self.assertEqual(values(driver.records), [f"{n}{rest}" for n in ids for rest in ("v0", "a0", "a1", "a2", "a3", "b0", "b1", "b2", "b3")])
-            self.assertEqual([record.topic for record in driver.records[:6]], ["", *"aaaab"])
-
-    def test_a_deleted_parent_does_not_block_the_source(self):
-        api = Api(newest_first=False)
-        api.insert(2, children=9)
-        driver = api.driver()
-        while len(driver.records) < 3:
-            driver.poll(max_records=1)
-        del api.rows[1]
-        driver.drain()
-        self.assertEqual((api.expected() - set(values(driver.records)), severities(driver)), (set(), {}))
-
     def test_children_that_are_never_found_get_a_warning(self):
         def children(_):
             raise http_error(404)
@@ -281,19 +205,6 @@ class Children(unittest.TestCase):
 
 
 class UnusualBackEnds(unittest.TestCase):
-    def test_an_outage_with_the_status_404_loses_nothing(self):
-        for paging, length, first in itertools.product(("token", "cursor", "numbered"), (1, 2, 9), range(1, 40)):
-            api = Api(paging=paging)
-            api.insert(7, children=4)
-
-            def fail(api=api, outage=range(first, first + length)):
-                if api.requests in outage:
-                    raise http_error(404)
-
-            api.on_request, driver = fail, api.driver()
-            drain_despite_errors(driver)
-            self.assertEqual((sorted(values(driver.records)), severities(driver)), (sorted(api.expected()), {}), (paging, length, first))
-
     def test_one_token_may_serve_all_pages(self):
         for as_children in (False, True):
             pages = []

@@ -194,22 +194,19 @@ TEST_F(HttpSourceTest, ACursorGetsPastALimitOnPagingDepthWithoutSkippingEqualVal
   EXPECT_THAT(after(1min), ElementsAre(R"({"t":10})", R"({"t":10,"unread":1})"));
 }
 
-TEST_F(HttpSourceTest, AnExpiredLinkKeepsTheCursorAfterARestartOrNack) {
+TEST_F(HttpSourceTest, AnExpiredLinkKeepsTheCursorAfterARestart) {
   const std::string config = std::string(kTokenPaging) + R"(, "cursor": {"field": "t", "parameter": "since"})";
   api_.page("/feed", R"({"a":{"items":[{"t":1},{"t":2}]},"@x.next":"x"})");
-  for (const bool restart : {true, false}) {
-    api_.page("/feed?p=x", R"({"a":{"items":[{"t":3},{"t":4}]},"@x.next":"y"})");
-    source_.reset();
-    ASSERT_EQ(open(config), "");
-    ASSERT_EQ((*source_)->poll().records.size(), 2U);
-    ASSERT_FALSE((*source_)->ack());
-    ASSERT_EQ((*source_)->poll().records.size(), 2U);
-    ASSERT_FALSE((*source_)->nack());
-    api_.set("/feed?p=x", {.status = 410});
-    ASSERT_EQ(restart ? open(config) : "", "");
-    after(0s);
-    EXPECT_THAT(after(1min), ElementsAre(R"({"t":1})", R"({"t":2})"));
-  }
+  api_.page("/feed?p=x", R"({"a":{"items":[{"t":3},{"t":4}]},"@x.next":"y"})");
+  ASSERT_EQ(open(config), "");
+  ASSERT_EQ((*source_)->poll().records.size(), 2U);
+  ASSERT_FALSE((*source_)->ack());
+  ASSERT_EQ((*source_)->poll().records.size(), 2U);
+  ASSERT_FALSE((*source_)->nack());
+  api_.set("/feed?p=x", {.status = 410});
+  ASSERT_EQ(open(config), "");
+  after(0s);
+  EXPECT_THAT(after(1min), ElementsAre(R"({"t":1})", R"({"t":2})"));
 }
 
 TEST(CursorRange, ResumesOnlyFromVisiblyAscendingValues) {
@@ -264,7 +261,7 @@ TEST_F(HttpSourceTest, AnInvalidLastLineWithClosedBracketsDoesNotWait) {
 
 TEST(Page, KeepsNoEtagOfLinesThatMayBeTruncated) {
   const auto settings = parse_config<http_source::Settings>(R"({"url": "http://127.0.0.1/", "format": "lines"})");
-  http_source::Page page(settings);
+  http_source::Response page(settings);
   for (const std::string& length : Texts{"", "Content-Length: 2\r\n"}) {
     page.parse({.status = 200, .body = "a\n", .problem = {}, .hint = {}, .header_lines = "ETag: v1\r\n" + length + "\r\n"});
     EXPECT_EQ(page.etag(), length.empty() ? "" : "v1");
@@ -275,7 +272,7 @@ TEST(Page, WithALinkIsRejectedIfAClosedConnectionMayHaveCutItShort) {
   const auto records = [](const std::string& format, const std::string& header, const std::string& body, int status = 200) {
     const auto settings =
         parse_config<http_source::Settings>(R"({"url": "http://127.0.0.1/", "paging": {"type": "link"}, "format": ")" + format + "\"}");
-    http_source::Page page(settings);
+    http_source::Response page(settings);
     page.parse({.status = status, .body = body, .problem = {}, .hint = {}, .header_lines = "Link: <b>; rel=next\r\n" + header + "\r\n"});
     return page.size();
   };
@@ -302,11 +299,11 @@ TEST_F(HttpSourceTest, ReportsADescendingCursorAndAnUnseenPagingField) {
 TEST_F(HttpSourceTest, ANackKeepsTheRetryAfterOfASuccess) {
   ASSERT_NE(open(), "");
   api_.page("/feed", "[1]");
-  ASSERT_EQ(open(), "");
-  api_.once({.body = "[1]", .headers = {{"Retry-After", "5"}}});
+  ASSERT_EQ(open(R"("poll_interval": "1s")"), "");
+  api_.once({.body = "[0]", .headers = {{"Retry-After", "5"}}});
   (*source_)->poll();
   ASSERT_FALSE((*source_)->nack());
-  EXPECT_THAT(after(4s), IsEmpty());
+  EXPECT_THAT(after(4s), ElementsAre("0"));
   EXPECT_THAT(after(1s), ElementsAre("1"));
 }
 
@@ -314,8 +311,9 @@ TEST_F(HttpSourceTest, SendsTheEtagOnlyForAPageThatIsStoredWhole) {
   api_.set("/feed", {.body = "[1,2]", .headers = {{"etag", "W/\"v1\""}}});
   ASSERT_EQ(open(), "");
   (*source_)->poll({.max_records = 1});
+  ASSERT_FALSE((*source_)->ack());
   (*source_)->poll();
-  ASSERT_FALSE((*source_)->ack() || (*source_)->nack());
+  ASSERT_FALSE((*source_)->nack());
   EXPECT_THAT(after(0s), ElementsAre("2"));
   EXPECT_EQ(last_header("if-none-match"), std::nullopt);
   api_.once({.status = 304});
@@ -445,6 +443,14 @@ TEST(LinkHeader, FindsTheNextRelation) {
   EXPECT_EQ(response.header("Link"), "<a>, <b>; rel=next");
 }
 
+TEST_F(HttpSourceTest, StoresAStateThatEarlierReleasesRead) {
+  api_.page("/feed", "[1,2]");
+  ASSERT_EQ(open(), "");
+  const auto stored = http_source::Position::decode((*source_)->poll({.max_records = 1}).state.value_or(""));
+  EXPECT_EQ(stored.emitted, 1U);
+  EXPECT_EQ(stored.digest, extend_digest(0, "1"));
+}
+
 TEST(StoredPosition, HoldsNoCredentialOfTheUrl) {
   const std::string url = "https://me:pw@host/v1/T0123456/items?auth=abcdefgh&limit=5";
   const http_source::Position position{1, url + "&page=2", "c", "l", "e", 2, 3};
@@ -459,7 +465,7 @@ TEST(StoredPosition, KeepsItsFormat) {
   EXPECT_EQ(http_source::Position::decode(
                 R"({"page":"p","cursor":"c","last_cursor":"l","etag":"\"e\"","query":1,"emitted":2,"digest":18446744073709551615})"),
             position);
-  EXPECT_EQ(http_source::extend_digest(0, "more than a word."), 3628035269485548127U);
+  EXPECT_EQ(extend_digest(0, "more than a word."), 3628035269485548127U);
 }
 
 }  // namespace

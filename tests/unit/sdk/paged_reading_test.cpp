@@ -145,6 +145,7 @@ TEST_F(PagedReading, GetsPastAPageOfUnreadableItems) {
   const PollReport passed_over = source_->poll();
   EXPECT_EQ(payloads_of(passed_over), Payloads{});
   EXPECT_EQ(passed_over.state, "10");
+  EXPECT_EQ(passed_over.rejected.size(), 2U);
   EXPECT_EQ(payloads_of(source_->poll()), Payloads{"three"});
 }
 

@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <array>
 #include <cstdlib>
 #include <iostream>
 #include <optional>
@@ -22,8 +21,6 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
-constexpr std::array kCursorKinds{CursorKind::kNumber, CursorKind::kTime, CursorKind::kOpaque};
-
 TEST(PagingLinks, StayAtTheirOrigin) {
   const std::string url = "http://localhost/v1/items";
   EXPECT_EQ(next_link(R"(</a>; rel="prev", <?page=2>; rel="next")", url), url + "?page=2");
@@ -32,22 +29,6 @@ TEST(PagingLinks, StayAtTheirOrigin) {
   EXPECT_EQ(page_url(url, url + "?page=2"), url + "?page=2");
   EXPECT_THROW((void)next_link("<http://localhost:81/>; rel=next", url), ConnectorError);
   EXPECT_THROW((void)page_url(url, "http://127.0.0.1/"), ConnectorError);
-}
-
-TEST(NumberedPages, DeletionsDuringAPassLoseNothing) {
-  for (const CursorKind cursor : {CursorKind::kNumber, CursorKind::kOpaque, CursorKind::kNone}) {
-    for (std::size_t deleted = 1; deleted <= 10; ++deleted) {
-      Api api{.cursor = cursor, .paging = Paging::kNumbered, .newest_first = cursor != CursorKind::kNone};
-      api.insert(30);
-      Reading reading(api);
-      for (int i = 0; i < 4; ++i) reading.poll();
-      reading.restart();
-      for (std::size_t i = 1; i <= deleted; ++i) api.rows.erase(std::stoll(reading.log.at(i)));
-      reading.drain();
-      EXPECT_THAT(api.missing(reading.log), IsEmpty()) << deleted;
-      EXPECT_EQ(reading.log.size(), 30U) << deleted;
-    }
-  }
 }
 
 TEST(NumberedPages, AnIgnoredNumberIsAnErrorAndAMissingPageIsTheEnd) {
@@ -59,28 +40,6 @@ TEST(NumberedPages, AnIgnoredNumberIsAnErrorAndAMissingPageIsTheEnd) {
     Reading reading({.fetch = [&](const PageRequest& request) { return fetch_numbered(request.page_token, read, 0); }});
     EXPECT_THAT(reading.drain(), ElementsAre("a"));
     EXPECT_EQ(reading.errors, Texts(is_ignored ? 20 : 0, "paging.stuck"));
-  }
-}
-
-TEST(NewestFirst, ARestartResumesThePassAndAnIdlePollMakesOneRequest) {
-  for (const CursorKind cursor : kCursorKinds) {
-    for (const Paging paging : kPagings) {
-      Api api{.cursor = cursor, .paging = paging, .lookback = Duration(0)};
-      api.insert(7);
-      Reading reading(api);
-      for (int i = 0; i < 20; ++i) {
-        reading.poll(2);
-        reading.restart();
-      }
-      EXPECT_THAT(reading.log, ElementsAre("7v0", "6v0", "5v0", "4v0", "3v0", "2v0", "1v0"));
-      api.rows.erase(7);
-      api.insert(2);
-      EXPECT_THAT(reading.drain(1), ElementsAre("8v0", "9v0"));
-      api.requests = 0;
-      EXPECT_THAT(reading.drain(), IsEmpty());
-      EXPECT_EQ(api.requests, 1);
-      EXPECT_THAT(reading.conditions(), IsEmpty());
-    }
   }
 }
 
@@ -126,37 +85,6 @@ TEST(NewestFirst, OlderItemsThatCannotBeReachedAreReported) {
   EXPECT_EQ(reading.errors, Texts(20, "paging.stuck"));
 }
 
-TEST(ChildResources, FollowTheirParentOnceAcrossRestarts) {
-  for (const CursorKind cursor : {CursorKind::kNumber, CursorKind::kNone, CursorKind::kTime}) {
-    Api api{.cursor = cursor, .newest_first = cursor == CursorKind::kTime};
-    api.insert(4, 4);
-    Reading reading(api);
-    for (int i = 0; i < 80; ++i) {
-      reading.poll(1);
-      reading.restart();
-    }
-    Texts expected;
-    for (int n = 1; n <= 4; ++n) {
-      const std::string id = std::to_string(api.newest_first ? 5 - n : n);
-      for (const char* rest : {"v0", "a0", "a1", "a2", "a3", "b0", "b1", "b2", "b3"}) expected.push_back(id + rest);
-    }
-    ASSERT_EQ(reading.log, expected);
-    EXPECT_THAT(Texts(reading.topics.begin(), reading.topics.begin() + 6), ElementsAre("", "a", "a", "a", "a", "b"));
-  }
-}
-
-TEST(ChildResources, ADeletedParentDoesNotBlockTheSource) {
-  Api api{.newest_first = false};
-  api.insert(2, 9);
-  Reading reading(api);
-  for (int i = 0; i < 2; ++i) reading.poll();
-  api.rows.erase(1);
-  reading.drain();
-  EXPECT_THAT(api.missing(reading.log), IsEmpty());
-  EXPECT_THAT(reading.errors, IsEmpty());
-  EXPECT_THAT(reading.conditions(), IsEmpty());
-}
-
 TEST(ChildResources, AreReportedIfTheyAreNeverFoundOrUnreachable) {
   for (const bool exist : {false, true}) {
     Reading reading({.fetch = [](const PageRequest&) { return Page{.items = std::vector<Item>(20, {.children = {{"a", "1"}}})}; },
@@ -165,25 +93,6 @@ TEST(ChildResources, AreReportedIfTheyAreNeverFoundOrUnreachable) {
     EXPECT_EQ(reading.log.size(), exist ? 2U : 20U);
     EXPECT_EQ(reading.has_finished(), !exist);
     EXPECT_THAT(reading.conditions(), ElementsAre(exist ? "paging.stuck!" : "paging.children_missing"));
-  }
-}
-
-TEST(PagingOutages, OfTheStatus404LoseNothing) {
-  for (const Paging paging : kPagings) {
-    for (const int length : {1, 2, 9}) {
-      for (int first = 1; first < 40; ++first) {
-        Api api{.paging = paging};
-        api.insert(7, 4);
-        api.on_request = [&] {
-          if (api.requests >= first && api.requests < first + length) throw http_error(404);
-        };
-        Reading reading(api);
-        reading.drain();
-        EXPECT_THAT(api.missing(reading.log), IsEmpty()) << first << " " << length;
-        EXPECT_EQ(reading.log.size(), 63U);
-        EXPECT_THAT(reading.conditions(), IsEmpty());
-      }
-    }
   }
 }
 

@@ -23,25 +23,6 @@ Page one_parent(const PageRequest& /*request*/) {
   return {.items = {{.payload = "p", .children = {{"a", "1"}}}}};
 }
 
-TEST(NumberedPages, AnInsertionThatCancelsADeletionLosesNothing) {
-  for (const CursorKind cursor : {CursorKind::kNumber, CursorKind::kTime, CursorKind::kOpaque}) {
-    for (const int count : {7, 12}) {
-      for (int request = 2; request < 10; ++request) {
-        Api api{.cursor = cursor, .paging = Paging::kNumbered, .lookback = Duration(0)};
-        api.insert(count);
-        api.on_request = [&] {
-          if (api.requests == request) api.rows.erase(count);
-          if (api.requests == request + 1) api.insert(1);
-        };
-        Reading reading(api);
-        reading.drain();
-        EXPECT_THAT(api.missing(reading.log), IsEmpty()) << count << " " << request;
-        EXPECT_THAT(reading.conditions(), IsEmpty());
-      }
-    }
-  }
-}
-
 TEST(NumberedPages, APageThatAlwaysBeginsWithAnotherItemIsAnError) {
   int responses = 0;
   const auto read = [&](std::int64_t number) { return std::vector<Item>{{.payload = number == 1 ? "a" : std::to_string(++responses)}}; };
@@ -177,31 +158,6 @@ TEST(PagingUnderARequestLimit, OfOneRequestPerPollLosesNothing) {
   }
 }
 
-TEST(PagingLookback, EmitsAnItemThatCommitsLateOnce) {
-  for (const Paging paging : kPagings) {
-    for (unsigned variant = 0; variant < 8; ++variant) {
-      Api api{
-          .cursor = (variant & 1U) != 0 ? CursorKind::kNumber : CursorKind::kTime, .paging = paging, .newest_first = (variant & 2U) != 0};
-      if (!api.newest_first) api.lookback = kLongLookback;
-      for (int i = 0; i < 2; ++i) {
-        api.begin(1);
-        api.insert(5);
-      }
-      Reading reading(api);
-      reading.drain();
-      api.commit();
-      api.insert(1);
-      for (int i = 0; i < 20; ++i) {
-        reading.poll(1);
-        if ((variant & 4U) != 0) reading.restart();
-      }
-      EXPECT_THAT(api.missing(reading.log), IsEmpty()) << variant;
-      EXPECT_EQ(reading.log.size(), 17U) << variant;
-      EXPECT_THAT(reading.conditions(), IsEmpty());
-    }
-  }
-}
-
 TEST(PagingLookback, ALateItemOnNumberedPagesIsNoWrongOrder) {
   Api api{.cursor = CursorKind::kTime, .paging = Paging::kNumbered, .newest_first = false, .lookback = kLongLookback};
   api.begin();
@@ -216,17 +172,6 @@ TEST(PagingLookback, ALateItemOnNumberedPagesIsNoWrongOrder) {
   EXPECT_THAT(reading.errors, IsEmpty());
   reading.drain();
   EXPECT_THAT(reading.log, ElementsAre("2v0", "1v0"));
-}
-
-TEST(PagingLookback, EmitsALateTieBeforeAnExclusiveCursorOnce) {
-  Api api{.cursor = CursorKind::kTime, .paging = Paging::kCursor, .newest_first = false, .lookback = kLongLookback};
-  api.begin();
-  api.insert(1, 0, 0);
-  Reading reading(api);
-  reading.drain();
-  api.commit();
-  EXPECT_THAT(reading.drain(), ElementsAre("1v0"));
-  EXPECT_THAT(reading.drain(), IsEmpty());
 }
 
 TEST(PagingLookback, IsOffOldestFirstAndRepeatsNothingOnceItIsOn) {

@@ -30,6 +30,8 @@ struct Row {
   std::int64_t time = 0;
   std::int64_t children = 0;  // of each kind
   int version = 0;
+  bool is_rejected = false;
+  bool is_unwanted = false;
 
   [[nodiscard]] std::string payload() const { return std::to_string(id) + "v" + std::to_string(version); }
 };
@@ -71,7 +73,7 @@ struct Api {
   [[nodiscard]] std::set<std::string> missing(const std::vector<std::string>& log) const {
     std::set<std::string> expected;
     for (const auto& [id, row] : rows) {
-      expected.insert(row.payload());
+      if (!row.is_rejected && !row.is_unwanted) expected.insert(row.payload());
       for (std::int64_t n = 0; n < row.children; ++n) {
         for (const char* kind : {"a", "b"}) expected.insert(std::to_string(id) + kind + std::to_string(n));
       }
@@ -147,7 +149,7 @@ struct Api {
     for (std::int64_t i = first; i < std::min<std::int64_t>(first + size, std::ssize(listed)); ++i) {
       const Row& row = listed[static_cast<std::size_t>(i)];
       const std::string id = std::to_string(row.id);
-      Item item{.key = id, .payload = row.payload()};
+      Item item{.key = id, .payload = row.payload(), .problem = row.is_rejected ? "bad" : "", .skip = row.is_unwanted};
       if (cursor == CursorKind::kNumber) item.cursor = Cursor::number(row.id);
       if (cursor == CursorKind::kTime) item.cursor = Cursor::timestamp(row.time, row.id);
       if (cursor == CursorKind::kOpaque) item.cursor = Cursor::opaque(id);

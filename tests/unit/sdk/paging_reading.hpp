@@ -4,7 +4,6 @@
 
 #include <gtest/gtest.h>
 
-#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -18,14 +17,13 @@ namespace sluice::paging_model {
 
 using Texts = std::vector<std::string>;
 
-inline constexpr std::array kPagings{Paging::kToken, Paging::kCursor, Paging::kNumbered};
-
 struct Script {
   std::function<Page(const PageRequest&)> fetch = {};
   std::function<Page(const ChildRequest&)> fetch_children = {};
   bool newest_first = false;
   std::uint32_t page_size = 500;
   std::optional<Duration> lookback = {};
+  bool bookmarks = false;
 };
 
 struct ScriptedSource final : PagedSource {
@@ -39,7 +37,8 @@ struct ScriptedSource final : PagedSource {
       : PagedSource(context, {.page_size = script->page_size,
                               .poll_interval = Duration(0),
                               .newest_first = script->newest_first,
-                              .cursor_lookback = script->lookback}) {}
+                              .cursor_lookback = script->lookback,
+                              .bookmarks = script->bookmarks}) {}
   void connect() override {}
   Page fetch(const PageRequest& request) override { return script->fetch(request); }
   Page fetch_children(const ChildRequest& request) override { return script->fetch_children(request); }
@@ -68,7 +67,8 @@ class Reading {
   std::size_t poll(std::uint32_t max_records = 5000, bool stores = true) {
     const auto report = (*source_)->poll({.max_records = max_records});
     if (report.failure) errors.push_back(report.failure->code);
-    if (report.failure || report.records.empty()) return 0;
+    if (stores) dead_letters += std::ssize(report.rejected);
+    if (report.failure || (*source_)->batches_in_flight() == 0) return 0;
     EXPECT_FALSE(stores ? (*source_)->ack() : (*source_)->nack());
     if (!stores) return report.records.size();
     for (const auto& record : report.records) {
@@ -106,6 +106,7 @@ class Reading {
   Texts log;
   Texts topics;
   Texts errors;
+  std::int64_t dead_letters = 0;
 
  private:
   Script script_;

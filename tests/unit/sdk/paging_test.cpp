@@ -77,13 +77,16 @@ TEST_F(PagedSourceTest, RejectsASharedNumberAndAnotherKindOfCursor) {
   EXPECT_EQ(poll({{.cursor = Cursor::timestamp(1, 1)}}).failure.value().code, "paging.cursor_kind");
 }
 
-TEST_F(PagedSourceTest, CountsAnUnreadableItemOnceAndShowsIt) {
+TEST_F(PagedSourceTest, RejectsAnUnreadableItemAndCountsItOnce) {
   ASSERT_FALSE(source_->open());
-  poll({{.cursor = Cursor::number(1), .problem = "a blob"}, {.cursor = Cursor::number(2)}});
+  poll({{.cursor = Cursor::number(1), .payload = "x", .problem = "a blob"}, {.cursor = Cursor::number(2)}});
   ASSERT_FALSE(source_->nack());
-  EXPECT_EQ(source_->poll().records.size(), 1U);
+  const auto report = source_->poll();
+  EXPECT_EQ(report.records.size(), 1U);
+  EXPECT_EQ(report.rejected.at(0).reason, "a blob");
+  EXPECT_EQ(report.rejected.at(0).record.payload, "x");
   EXPECT_EQ(source_.host().metric("unreadable_items_total"), 1);
-  EXPECT_EQ(source_.host().conditions().at(0).text, "skipped the item at 1: a blob");
+  EXPECT_TRUE(source_.host().conditions().empty());
 }
 
 // Has one item, after `empty_pages` pages with only a token.

@@ -36,8 +36,7 @@ bool has_known_length(const HttpResult& response) {
 
 }  // namespace
 
-void Page::clear() {
-  bytes_.clear();
+void Response::clear() {
   items_.clear();
   next_.clear();
   etag_.clear();
@@ -46,7 +45,7 @@ void Page::clear() {
   cursor_descends_ = may_have_cursor_field_ = partial_line_ = false;
 }
 
-void Page::parse(const HttpResult& response) {
+void Response::parse(const HttpResult& response) {
   constexpr const char* kSizeHint = "request smaller pages, or raise max_response_size";
   if (response.body_cut) throw_unreadable("it is larger than " + format_size(settings_.max_response_size), kSizeHint);
   clear();
@@ -85,7 +84,7 @@ void Page::parse(const HttpResult& response) {
   }
 }
 
-void Page::parse_json(std::string_view body) {
+void Response::parse_json(std::string_view body) {
   const std::string text = decode_text(body);
   if (text.find_first_not_of(" \t\r\n") == std::string::npos) return;
   try {
@@ -96,7 +95,7 @@ void Page::parse_json(std::string_view body) {
 }
 
 // Parses the records one by one, so that an invalid one does not block the feed. The rest of the document must be valid.
-bool Page::read_damaged_document(std::string_view text) {
+bool Response::read_damaged_document(std::string_view text) {
   const auto array = outline_array(text, settings_.records_field);
   if (!array) return false;
   // Without this, an error page such as "[overloaded]" would become a record.
@@ -118,7 +117,7 @@ bool Page::read_damaged_document(std::string_view text) {
   return true;
 }
 
-void Page::read_document(JsonValue root) {
+void Response::read_document(JsonValue root) {
   const JsonValue link = find_field(root, settings_.paging.field);
   saw_paging_field_ = saw_paging_field_ || link.exists();
   if (settings_.paging.is_numbered()) {
@@ -141,7 +140,7 @@ void Page::read_document(JsonValue root) {
   for (const JsonValue value : records) add_value(value);
 }
 
-void Page::parse_lines(std::string_view body, bool final) {
+void Response::parse_lines(std::string_view body, bool final) {
   LineDecoder decoder({.max_line_bytes = settings_.max_response_size.bytes});
   decoder.feed(body);
   decoder.finish();
@@ -153,9 +152,7 @@ void Page::parse_lines(std::string_view body, bool final) {
       continue;
     }
     try {
-      const JsonValue value = document_.parse(line->text);
-      bytes_ += line->text;
-      add_item(value, Format::kJson);
+      add_item(document_.parse(line->text), std::string(line->text), Format::kJson);
     } catch (const RecordError&) {
       partial_line_ = !line->terminated && !final && is_unclosed(line->text);
       if (!partial_line_) add_text(line->text);
@@ -163,18 +160,18 @@ void Page::parse_lines(std::string_view body, bool final) {
   }
 }
 
-void Page::add_value(JsonValue value) {
-  value.append_json(bytes_);
-  add_item(value, Format::kJson);
+void Response::add_value(JsonValue value) {
+  std::string payload;
+  value.append_json(payload);
+  add_item(value, std::move(payload), Format::kJson);
 }
 
-void Page::add_text(std::string_view text) {
+void Response::add_text(std::string_view text) {
   may_have_cursor_field_ = may_have_cursor_field_ || text.starts_with('{');
-  bytes_ += text;
-  add_item({}, is_utf8(text) ? Format::kText : Format::kRaw);
+  add_item({}, std::string(text), is_utf8(text) ? Format::kText : Format::kRaw);
 }
 
-void Page::add_item(JsonValue value, Format item_format) {
+void Response::add_item(JsonValue value, std::string payload, Format format) {
   const JsonValue field = find_field(value, settings_.cursor.field);
   may_have_cursor_field_ = may_have_cursor_field_ || field.exists();
   if (const std::string_view at = field.text(); !at.empty() && at != cursor()) {
@@ -182,9 +179,8 @@ void Page::add_item(JsonValue value, Format item_format) {
     cursors_.add(at);
     previous_cursor_start_ = std::exchange(cursor_start_, items_.size());
   }
-  const std::size_t key_start = bytes_.size();
-  bytes_ += find_field(value, settings_.key_field).text();
-  items_.push_back({items_.empty() ? 0 : items_.back().end, key_start, bytes_.size(), item_format});
+  items_.push_back({.payload = std::move(payload), .format = format});
+  if (const std::string_view key = find_field(value, settings_.key_field).text(); !key.empty()) items_.back().key = key;
 }
 
 }  // namespace sluice::http_source

@@ -2,22 +2,24 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <sluice/json_document.hpp>
-#include <sluice/record.hpp>
+#include <sluice/paging/page.hpp>
 
 #include "cursor_range.hpp"
 #include "settings.hpp"
 
 namespace sluice::http_source {
 
-// The records of one response. It keeps its buffers for the next one.
-class Page {
+// The records of one response.
+class Response {
  public:
-  explicit Page(const Settings& settings) : settings_(settings) {}
+  explicit Response(const Settings& settings) : settings_(settings) {}
 
   // Replaces the content. Throws ConnectorError if the response does not have the configured shape.
   void parse(const HttpResult& response);
@@ -25,10 +27,8 @@ class Page {
   void clear();
 
   [[nodiscard]] std::size_t size() const { return items_.size(); }
-  // The views are valid until the next parse.
-  [[nodiscard]] std::string_view payload(std::size_t i) const { return slice(items_[i].payload, items_[i].key); }
-  [[nodiscard]] std::string_view key(std::size_t i) const { return slice(items_[i].key, items_[i].end); }
-  [[nodiscard]] Format format(std::size_t i) const { return items_[i].format; }
+  [[nodiscard]] ItemRun run_from(std::size_t first) const { return ItemRun::of(std::span(items_).subspan(first)); }
+  [[nodiscard]] std::vector<Item> take_items() { return std::exchange(items_, {}); }
   // The next page's link or token as the server wrote it; empty on the last page. With numbered pages, the value of paging.field.
   [[nodiscard]] const std::string& next() const { return next_; }
   [[nodiscard]] const std::string& etag() const { return etag_; }
@@ -44,13 +44,6 @@ class Page {
   [[nodiscard]] bool saw_paging_field() const { return saw_paging_field_; }
 
  private:
-  struct Item {
-    std::size_t payload;  // offsets in bytes_
-    std::size_t key;
-    std::size_t end;
-    Format format;
-  };
-
   void parse_json(std::string_view body);
   // `final` means that the body is whole and will not grow.
   void parse_lines(std::string_view body, bool final);
@@ -58,13 +51,10 @@ class Page {
   [[nodiscard]] bool read_damaged_document(std::string_view text);
   void add_value(JsonValue value);
   void add_text(std::string_view text);
-  // Completes the item whose payload was just appended to bytes_.
-  void add_item(JsonValue value, Format item_format);
-  [[nodiscard]] std::string_view slice(std::size_t from, std::size_t to) const { return std::string_view(bytes_).substr(from, to - from); }
+  void add_item(JsonValue value, std::string payload, Format format);
 
   const Settings& settings_;
   JsonDocument document_;
-  std::string bytes_;
   std::vector<Item> items_;
   std::string next_;
   std::string etag_;

@@ -63,7 +63,7 @@ void append_with_member(JsonValue object, std::string_view path, std::string_vie
   out += '}';
 }
 
-void set_request_parameter(const Settings& settings, std::string_view name, std::string_view value, bool as_number, PageRequest& request) {
+void set_request_parameter(const Settings& settings, std::string_view name, std::string_view value, bool as_number, Request& request) {
   if (value.empty()) return;
   if (settings.parameters_in == ParameterPlace::kQuery) return append_query_parameter(request.url, name, value);
   JsonDocument document;
@@ -72,7 +72,7 @@ void set_request_parameter(const Settings& settings, std::string_view name, std:
   append_with_member(body, name, value, as_number, request.body);
 }
 
-std::string number_after(const PagingSettings& paging, const Position& position, const Page& page) {
+std::string number_after(const PagingSettings& paging, const Position& position, const Response& page) {
   if (page.size() == 0 || page.next() == "false") return "";
   const std::uint64_t first = first_page_number(paging);
   const std::uint64_t next = parse_count(position.page).value_or(first) + (paging.type == Paging::kPage ? 1 : page.size());
@@ -106,7 +106,8 @@ Position first_position(const Settings& settings) {
   return {.query = query_digest(settings, settings.url)};
 }
 
-std::string state_at(const Settings& settings, Position position) {
+std::string token_at(const Settings& settings, Position position) {
+  position.emitted = position.digest = 0;
   if (!settings.new_url_starts_over) position.query_without_url = query_digest(settings, "");
   return position.encode(settings.url);
 }
@@ -125,8 +126,8 @@ bool resume_position(const Settings& settings, Position stored, Position& positi
   return true;
 }
 
-PageRequest request_at(const Settings& settings, const Position& position) {
-  PageRequest request{settings.url, settings.body.empty() && settings.parameters_in == ParameterPlace::kBody ? "{}" : settings.body};
+Request request_at(const Settings& settings, const Position& position) {
+  Request request{settings.url, settings.body.empty() && settings.parameters_in == ParameterPlace::kBody ? "{}" : settings.body};
   set_request_parameter(settings, settings.cursor.parameter, position.cursor.empty() ? settings.cursor.initial : position.cursor, false,
                         request);
   const PagingSettings& paging = settings.paging;
@@ -141,7 +142,7 @@ PageRequest request_at(const Settings& settings, const Position& position) {
   return request;
 }
 
-std::string page_after(const Settings& settings, const Position& position, const Page& page) {
+std::string page_after(const Settings& settings, const Position& position, const Response& page) {
   if (settings.paging.is_numbered()) return number_after(settings.paging, position, page);
   if (page.next().empty() || stores_parameter_value(settings)) return page.next();
   if (settings.paging.type != Paging::kToken) return resolve_link(request_at(settings, position).url, page.next());

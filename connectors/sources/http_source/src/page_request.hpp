@@ -5,13 +5,15 @@
 #include <cstdint>
 #include <string>
 
+#include <sluice/paging/bookmark.hpp>
+
 #include "page.hpp"
 #include "position.hpp"
 #include "settings.hpp"
 
 namespace sluice::http_source {
 
-struct PageRequest {
+struct Request {
   std::string url;
   std::string body;
 
@@ -19,12 +21,12 @@ struct PageRequest {
 };
 
 [[nodiscard]] Position first_position(const Settings& settings);
-[[nodiscard]] std::string state_at(const Settings& settings, Position position);
+[[nodiscard]] std::string token_at(const Settings& settings, Position position);
 // Moves `position` from first_position() to `stored`. Returns false if changed settings allow at most the cursor to be kept.
 [[nodiscard]] bool resume_position(const Settings& settings, Position stored, Position& position);
 // Throws ConnectorError if the position's URL leads to another server.
-[[nodiscard]] PageRequest request_at(const Settings& settings, const Position& position);
+[[nodiscard]] Request request_at(const Settings& settings, const Position& position);
 // The value for Position::page after `page`, which was read at `position`. Empty after the last page.
-[[nodiscard]] std::string page_after(const Settings& settings, const Position& position, const Page& page);
+[[nodiscard]] std::string page_after(const Settings& settings, const Position& position, const Response& page);
 
 }  // namespace sluice::http_source

@@ -3,9 +3,7 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
 #include <charconv>
-#include <cstring>
 #include <utility>
 #include <vector>
 
@@ -19,14 +17,6 @@ constexpr std::array kTextMembers{std::pair{"page", &Position::page}, std::pair{
                                   std::pair{"last_cursor", &Position::last_cursor}, std::pair{"etag", &Position::etag}};
 constexpr std::array kNumberMembers{std::pair{"query", &Position::query}, std::pair{"emitted", &Position::emitted},
                                     std::pair{"digest", &Position::digest}};
-
-// The SplitMix64 output function.
-std::uint64_t mix(std::uint64_t value) {
-  value += 0x9e3779b97f4a7c15;
-  value = (value ^ (value >> 30U)) * 0xbf58476d1ce4e5b9;
-  value = (value ^ (value >> 27U)) * 0x94d049bb133111eb;
-  return value ^ (value >> 31U);
-}
 
 [[noreturn]] void throw_corrupt(const std::string& reason) {
   throw FatalError("http.corrupt_state", "the stored position is corrupt: " + reason,
@@ -74,19 +64,6 @@ std::string without_credentials(const std::string& page, const std::vector<std::
 }
 
 }  // namespace
-
-std::uint64_t extend_digest(std::uint64_t digest, std::string_view text) {
-  static_assert(std::endian::native == std::endian::little);
-  digest = mix(digest ^ text.size());
-  std::uint64_t word = 0;
-  for (; text.size() >= sizeof word; text.remove_prefix(sizeof word)) {
-    std::memcpy(&word, text.data(), sizeof word);
-    digest = mix(digest ^ word);
-  }
-  word = 0;
-  for (const char c : text) word = (word << 8U) | static_cast<unsigned char>(c);
-  return mix(digest ^ word);
-}
 
 std::string Position::encode(std::string_view url) const {
   if (std::string hidden = without_credentials(page, possible_credentials(url)); hidden != page) {

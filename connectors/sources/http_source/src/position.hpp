@@ -7,16 +7,14 @@
 
 namespace sluice::http_source {
 
-// Extends a hash by one text. The result is stored, so the function must not change.
-[[nodiscard]] std::uint64_t extend_digest(std::uint64_t digest, std::string_view text);
-
-// The source's state: which request comes next, and which of its records are already in the log.
+// The source's state: which request comes next, and which of its records are already in the log. A page token has the same form,
+// without `emitted` and `digest`.
 struct Position {
   std::uint64_t query = 0;    // digest of the settings that give the other members their meaning
   std::string page{};         // the page's URL, number, or token if that goes into the body; empty for the first page
   std::string cursor{};       // the value sent with the first page
   std::string last_cursor{};  // the value in the last record of the preceding pages
-  std::string etag{};         // set only if the whole page has been emitted
+  std::string etag{};         // not used, but earlier releases need the member
   std::uint64_t emitted = 0;  // records at the start of the page
   std::uint64_t digest = 0;   // of those records, to detect that the page has changed
   // Set only in a stored position that outlives an edit of the URL.

@@ -3,6 +3,7 @@
 // page is never mistaken for an empty page.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -17,6 +18,12 @@ namespace sluice {
 
 // The start of an unexpected body, for an error's text. Of an HTML page, it is the title or the first text.
 [[nodiscard]] std::string response_excerpt(std::string_view body);
+
+// `utf8` as a quoted JSON string, for the body of a request.
+[[nodiscard]] std::string quote_json(std::string_view utf8);
+
+// An element of an array, or a missing value. It scans the array.
+[[nodiscard]] JsonValue json_element(JsonValue array, std::size_t index = 0);
 
 // Each returns the member `name` of `object`, and throws if it is missing or has another type. An empty name means `object` itself.
 [[nodiscard]] JsonValue require_array(JsonValue object, std::string_view name = {});

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -52,7 +53,7 @@ struct Item {
   std::int64_t event_time_us = 0;  // since the Unix epoch; 0 = unknown
   std::vector<std::pair<std::string, std::string>> headers = {};
   bool tombstone = false;  // the key was deleted; the record has no payload
-  // If not empty, the reason why the item cannot become a record. The item is skipped, counted, logged and shown in the status.
+  // If not empty, the reason why the item cannot become a record. It becomes a dead letter with its key and payload.
   std::string problem = {};
   std::string topic = {};  // as SourceRecord::topic
   // PagedSource::fetch_children reads these after this item is emitted, and before the next one is.
@@ -62,6 +63,16 @@ struct Item {
   bool skip = false;
 };
 
+// Identifies a sequence of items, in constant space.
+struct ItemRun {
+  std::uint64_t count = 0;
+  std::uint64_t payloads = 0;  // a digest
+  std::uint64_t keys = 0;      // a digest; 0 matches any keys
+
+  [[nodiscard]] static ItemRun of(std::span<const Item> items);
+  void add(const Item& item);
+};
+
 struct Page {
   std::vector<Item> items = {};
   // The token, URL or number of the next page. Empty on the last page, and for a back end without tokens.
@@ -69,6 +80,8 @@ struct Page {
   // Wait for the poll interval before the next request. Set it for a back end that returns a token even when it has no more items.
   // In a newest-first listing or a listing of children, it marks the last page.
   bool caught_up = false;
+  // Only with PagingOptions::bookmarks: emitted items that the page at `next_token` may start with. The first run that matches is dropped.
+  std::vector<ItemRun> repeats = {};
 };
 
 // Thrown by fetch or fetch_children when the back end no longer accepts the page token. The source resumes at its cursor. If the items have

@@ -4,8 +4,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include <sluice/paging/bookmark.hpp>
 #include <sluice/paging/page.hpp>
 #include <sluice/source.hpp>
 
@@ -18,6 +20,10 @@ struct PagingOptions {
   bool newest_first = false;
   // How long after the cursor has passed it an item may still appear. Unset: one minute with newest_first, and otherwise no look-back.
   std::optional<Duration> cursor_lookback = {};
+  // The page tokens are the source's own positions, which never expire and may recur. Cursors and the two options above are not used.
+  // fetch is called again only once its page is stored. After a restart inside a page, the emitted items are dropped if the page still
+  // starts with them. The same holds for a page without a next token, which is requested again.
+  bool bookmarks = false;
 };
 
 // Base of a source that reads a table or an API page by page. It stores the position together with the records, emits a page again if the
@@ -46,6 +52,16 @@ class PagedSource : public Source {
   // Returns one page of an item's Item::children. An error with the HTTP status 404 or 410 means that the parent was deleted, and the
   // source continues without these children. A child needs no cursor, and cannot have children.
   [[nodiscard]] virtual Page fetch_children(const ChildRequest& request);
+  // The earliest time of the next request, on Context::monotonic_ns. If that is after `deadline_ns`, it may instead throw the error that
+  // causes the wait.
+  [[nodiscard]] virtual std::uint64_t next_request_ns(std::uint64_t /*deadline_ns*/) { return 0; }
+
+  // Only with PagingOptions::bookmarks, in connect and fetch: the position of the next request.
+  [[nodiscard]] Bookmark bookmark() const;
+  void set_bookmark(const Bookmark& position);
+  // Override both to keep the state format of an existing source, which must have no children. Nothing means the SDK's format.
+  [[nodiscard]] virtual std::optional<Bookmark> bookmark_of(std::string_view /*state*/) const { return std::nullopt; }
+  [[nodiscard]] virtual std::optional<std::string> state_of(const Bookmark& /*position*/) const { return std::nullopt; }
 
  private:
   class Reader;

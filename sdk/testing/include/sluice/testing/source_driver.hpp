@@ -34,6 +34,11 @@ struct TakenRecord {
   std::string topic = {};  // empty = the output's own
 };
 
+struct RejectedRecord {
+  TakenRecord record;
+  std::string reason;
+};
+
 struct PollReport {
   std::uint64_t batch_id = 0;
   std::vector<TakenRecord> records;
@@ -41,8 +46,9 @@ struct PollReport {
   std::string split;                 // whose records and state these are, if the source has splits
   std::uint32_t too_large = 0;       // records that were above max_record_bytes; handed out all the same
   std::optional<Outcome> failure;
-  bool result_requested = false;  // by SourceWriter::checkpoint: the poll is in flight even without records
-  std::uint32_t blocks = 0;       // row blocks that the source offered; their rows are among `records`
+  bool result_requested = false;              // by SourceWriter::checkpoint: the poll is in flight even without records
+  std::uint32_t blocks = 0;                   // row blocks that the source offered; their rows are among `records`
+  std::vector<RejectedRecord> rejected = {};  // future dead letters
 };
 
 struct PollLimits {
@@ -77,6 +83,7 @@ class SourceDriver {
   [[nodiscard]] std::optional<Outcome> open(std::string_view config_json = "{}", std::optional<std::string> state = std::nullopt);
   // The state in the connector's version, or the outcome.
   [[nodiscard]] std::pair<std::optional<std::string>, std::optional<Outcome>> migrate_state(std::uint32_t version, std::string_view state);
+  // A poll with nothing but rejected items is acknowledged at once, unless it asks for a result or other batches are in flight.
   PollReport poll(const PollLimits& limits = {});
   // The result of the oldest poll that handed out records. ack keeps its state as the stored one.
   [[nodiscard]] std::optional<Outcome> ack();
@@ -108,6 +115,8 @@ class SourceDriver {
     std::string split;
   };
   using SplitStates = std::map<std::string, std::string>;
+
+  PollReport call_poll(const PollLimits& limits);
   struct Share {
     std::size_t index = 0;
     std::size_t count = 1;
