@@ -35,6 +35,16 @@ class Server(server.Server):
     def provision(self):
         self.influx("-execute", f"CREATE USER sluice WITH PASSWORD '{PASSWORD}' WITH ALL PRIVILEGES")
 
+    def create_database(self, name):
+        """Returns the settings that reach it."""
+        self.influx("-execute", f"CREATE DATABASE {name}")
+        return login(f"https://127.0.0.1:{self.port}") | {"tls": {"ca_file": str(self.tls.ca)}, "database": name}
+
+    def write(self, database, lines):
+        path = self.directory / f"{database}.lines"
+        path.write_text(f"# DML\n# CONTEXT-DATABASE: {database}\n" + "".join(f"{line}\n" for line in lines), encoding="utf-8")
+        self.influx("-import", "-path", path)
+
     def influx(self, *arguments):
         return run("env", f"SSL_CERT_FILE={self.tls.ca}", "influx", "-ssl", "-host", "127.0.0.1", "-port", self.port, "-username", "sluice",
                    "-password", PASSWORD, *arguments)

@@ -8,6 +8,7 @@ import io
 import json
 import sqlite3
 import sys
+import time
 
 from sluice.mirror_conformance.sources import SOURCES
 from tests.servers.matrix.ends import TABLE, KafkaServer, Origin, S3Server, catalogue_case, with_arrow
@@ -215,6 +216,32 @@ class HttpWithOwnKey(Http):
 
     def row(self, stored):
         return stored | {"id": stored[self.key]}
+
+
+class Elasticsearch(Origin):
+    plugin = "elasticsearch"
+
+    def addresses(self):
+        self.settings = catalogue_case("opensearch", "Sink", self.name).create()
+        return self.settings
+
+    def add(self, rows):
+        request("POST", f"{self.settings['url']}/{self.name}/_bulk", ndjson(line for row in rows for line in ({"index": {}}, row)))
+
+
+class Influxdb(Origin):
+    """Each call of `add` fills a window of its own, which is old enough to be read."""
+
+    plugin = "influxdb"
+
+    def addresses(self):
+        self.server, self.seconds = catalogue_case("influxdb", "Sink", self.name).server, int(time.time()) - 200
+        return self.server.create_database(self.name) | {"measurement": TABLE}
+
+    def add(self, rows):
+        self.seconds += 10
+        self.server.write(self.name, (f"{TABLE} id={row['id']}i,text={json.dumps(row['text'], ensure_ascii=False)} {self.seconds * 10**9 + row['id']}"
+                                      for row in rows))
 
 
 class Webhook(Origin):

@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""influxdb_source against Debian's InfluxDB."""
+import json
+import time
+
+from tests.servers import polling_source
+from tests.servers.influxdb.adapter import Server
+from tests.servers.mirror_conformance.servers import shared
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
+
+
+class CappedServer(Server):
+    def prepare(self):
+        super().prepare()
+        with (self.directory / "influxdb.conf").open("a") as file:
+            file.write("max-row-limit = 10\n")
+
+
+def ago(seconds):
+    return (int(time.time()) - seconds) * 10**9
+
+
+class Source(polling_source.PollingCase):
+    plugin = "influxdb_source"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = shared(CappedServer)
+
+    def setUp(self):
+        super().setUp()
+        self.settings = self.server.create_database(self.name) | {"measurement": "m"}
+
+    def write(self, lines):
+        self.server.write(self.name, lines)
+
+    def test_loses_nothing_through_kills(self):
+        def stored():
+            return [int(line.split(",")[2]) for line in self.server.influx("-database", self.name, "-format", "csv", "-execute", "SELECT id FROM m").split()[1:]]
+
+        self.check_kills(lambda ids, chance: self.write(f"m,host=h{n} id={n}i {ago(chance.randrange(40, 140))}" for n in ids), stored)
+
+    def test_a_page_may_end_among_equal_times(self):
+        times = [-5, 1, 2, *[3] * 5, 4, *[5] * 12_000, 6]
+        self.write(f"m,host=h{n} id={n}i {at}" for n, at in enumerate(times))
+        for _ in range(2):
+            self.drain(page_size=5)
+        self.assertEqual(self.ids(), list(range(len(times))))
+
+    def test_finds_a_late_point_and_is_not_misled_by_a_future_one(self):
+        self.write([f"m id=0i {ago(0)}", f"m id=9i {ago(-86400)}"])
+        self.drain()
+        self.write([f"m id=1i {ago(600)}"])
+        self.drain()
+        self.assertEqual(self.ids(), [0, 1])
+
+    def test_keeps_values_exact_if_a_field_changes_its_type(self):
+        values = ["1.5", '"text"', "9007199254740993i", "true", "-9223372036854775808i", "1e+300"]
+        self.write(f"m v={value} {n * 10**16 + 1}" for n, value in enumerate(values))
+        self.drain()
+        self.assertEqual([line.partition('.000000001Z","v":')[2] for line in self.lines()], [value.rstrip("i") + "}" for value in values])
+
+    def test_names_stay_text_and_since_omits_older_points(self):
+        self.write(rf"""a";\ DROP'x,the\ tag=é id={n}i {n * 86400 * 10**9}""" for n in range(2))
+        self.drain(measurement="""a"; DROP'x""", retention_policy="autogen", since="1970-01-02")
+        self.assertEqual(list(map(json.loads, self.lines())), [{"time": "1970-01-02T00:00:00Z", "id": 1, "the tag": "é"}])
+
+    def test_an_oversized_point_becomes_a_dead_letter(self):
+        self.write([*(f'm f{n}="{"x" * 60_000}" 1' for n in range(160)), "m id=1i 2"])
+        self.deploy()
+        self.daemon.start()
+        self.expect_dead_letter("record.too_large")
+        wait_for(lambda: self.ids() == [1], "the next point")
+
+    def test_reports_an_error_that_has_status_200(self):
+        self.deploy(database="missing")
+        self.daemon.start()
+        self.expect_error("database not found")
+
+
+if __name__ == "__main__":
+    main()
