@@ -46,7 +46,9 @@ class Differences(VerifyCase):
         self.assertEqual(job.daemon.command("mirror", "verify", "capture", "mirror", "items"),
                          f"public.items: equal, {MANY} rows\n1 table: 1 equal\n")
         job.target(f"UPDATE items SET v = 'V' WHERE id = 10000; DELETE FROM items WHERE id = 10001; INSERT INTO items VALUES ({MANY + 1})")
-        self.assertEqual(job.daemon.cli("mirror", "verify", "capture", "mirror", code=1), f"""\
+        code, out, _ = job.daemon.run("mirror", "verify", "capture", "mirror")
+        self.assertEqual(code, 1)
+        self.assertEqual(out, f"""\
 public.items: differs: 1 changed, 1 missing, 1 extra in {MANY} rows
   changed   id=10000
   missing   id=10001
