@@ -18,15 +18,17 @@ inline constexpr const char* kRaiseIndexMemory =
     "SELECT set_config(name, greatest(setting::int, 262144)::text, false) FROM pg_settings WHERE name = 'maintenance_work_mem'";
 
 struct SourceFacts {
-  std::set<Oid> tables = {};  // the captured ones
-  std::string obstacle = {};  // why the target's tables cannot be like the source's
-  std::string slot = {};      // empty for a one-time read
+  std::set<Oid> tables = {};    // the captured ones
+  std::set<Oid> deferred = {};  // those among them whose rows arrive only at the end
+  std::string obstacle = {};    // why the target's tables cannot be like the source's
+  std::string slot = {};        // empty for a one-time read
   std::string publication = {};
 };
 
 struct SinkFacts {
   std::string obstacle = {};
   std::string offsets_table = {};
+  const postgres::ConnectionConfig* server = nullptr;  // for further connections
 };
 
 [[nodiscard]] std::string move_from(postgres::Connection& sql, const Context& context, const ActionRequest& request,

@@ -9,8 +9,9 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cutover/schema.hpp"
+#include "connectors/lib/pg_dump/dump_cache.hpp"
 #include "connectors/lib/pg_dump/dump_parser.hpp"
-#include "connectors/lib/pg_dump/dump_program.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::pg_dump {
 namespace {
@@ -61,9 +62,14 @@ constexpr const char* kDumpedConstraints = R"(
         FROM unnest(conkey, confkey, conpfeqop) u(child_column, parent_column, operator) JOIN pg_operator o ON o.oid = operator
           JOIN pg_attribute own ON own.attrelid = conrelid AND own.attnum = child_column
           JOIN pg_attribute parent ON parent.attrelid = confrelid AND parent.attnum = parent_column) END,
-      EXISTS (SELECT FROM pg_class WHERE oid IN (conrelid, confrelid) AND relrowsecurity AND relforcerowsecurity)
+      EXISTS (SELECT FROM pg_class WHERE oid IN (conrelid, confrelid) AND relrowsecurity AND relforcerowsecurity),
+      coalesce(pg_partition_root(confrelid)::oid, confrelid)
     FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE contype IN ('p', 'u', 'f') AND c.oid >= 16384)";
+
+constexpr const char* kDumpedIndexes = R"(
+    SELECT 'INDEX ' || nspname || '.' || relname, indrelid::regclass, relkind = 'I'
+    FROM pg_index JOIN pg_class x ON x.oid = indexrelid JOIN pg_namespace n ON n.oid = relnamespace WHERE x.oid >= 16384)";
 
 // The sink builds a plain primary key after a table's snapshot. Any other key that identifies its rows must exist before them.
 constexpr const char* kEarlyIndexes = R"(
@@ -89,36 +95,6 @@ void for_dumped_rows(const Rows& rows, const ByKey& by_key, const auto& use) {
   for (int i = 0; i < rows.size(); ++i) {
     if (const auto found = by_key.find(key_in(rows, i, 0)); found != by_key.end()) use(*found->second, rows, i);
   }
-}
-
-void add_catalog_facts(Connection& sql, std::vector<Definition>& definitions) {
-  ByKey by_key;
-  for (Definition& definition : definitions) by_key[definition.key] = &definition;
-  for_dumped_rows(sql.query(kDumpedTables), by_key, [](Definition& table, const Rows& rows, int i) {
-    table.object = rows.text(i, 1);
-    table.is_partitioned = rows.flag(i, 2);
-    table.root = key_in(rows, i, 3);
-    table.lacks_row_security = rows.flag(i, 4);
-  });
-  for_dumped_rows(sql.query(kDumpedParts), by_key, [](Definition& table, const Rows& rows, int i) {
-    table.parts.push_back({.kind = rows.text(i, 1),
-                           .name = rows.text(i, 2),
-                           .text = rows.text(i, 3),
-                           .collation = rows.text(i, 4),
-                           .default_value = rows.text(i, 5),
-                           .generated = rows.text(i, 6),
-                           .not_null = rows.flag(i, 7),
-                           .has_custom_type = rows.flag(i, 8)});
-  });
-  for_dumped_rows(sql.query(kDumpedConstraints), by_key, [](Definition& constraint, const Rows& rows, int i) {
-    constraint.object = rows.text(i, 1);
-    constraint.constraint = rows.text(i, 2);
-    constraint.is_partitioned = rows.flag(i, 3);
-    constraint.root = key_in(rows, i, 4);
-    constraint.query = rows.text(i, 5);
-    constraint.has_forced_policy = rows.flag(i, 6);
-  });
-  for_dumped_rows(sql.query(kEarlyIndexes), by_key, [](Definition& index, const Rows&, int) { index.stage = Stage::kTables; });
 }
 
 Stage stage_of(const Entry& entry, Stage previous) {
@@ -179,6 +155,7 @@ Definition Definition::from_json(JsonValue value) {
                         .object = text(value, "object"),
                         .constraint = text(value, "constraint"),
                         .root = text(value, "root"),
+                        .indexed = text(value, "indexed"),
                         .is_partitioned = value["partitioned"].exists(),
                         .lacks_row_security = value["open"].exists(),
                         .has_forced_policy = value["forced"].exists(),
@@ -211,7 +188,8 @@ std::string Definition::to_json() const {
         ",");
   }
   return fmt::format(R"({{"stage":{}{}{}{}{}{}{}{}{},"parts":[{}]}})", static_cast<int>(stage), member("type", type), member("key", key),
-                     member("sql", sql), member("object", object), member("constraint", constraint), member("root", root),
+                     member("sql", sql), member("object", object), member("constraint", constraint),
+                     member("root", root) + member("indexed", indexed),
                      flag("partitioned", is_partitioned) + flag("open", lacks_row_security) + flag("forced", has_forced_policy),
                      member("query", query), list);
 }
@@ -222,16 +200,55 @@ const Part* Definition::part(std::string_view kind, std::string_view name) const
   return found == parts.end() ? nullptr : &*found;
 }
 
+void add_catalog_facts(Connection& sql, std::vector<Definition>& definitions) {
+  ByKey by_key;
+  for (Definition& definition : definitions) by_key[definition.key] = &definition;
+  postgres::Pipeline queries(sql);
+  for (const char* query : {kDumpedTables, kDumpedParts, kDumpedConstraints, kEarlyIndexes, kDumpedIndexes}) queries.add(query);
+  const std::vector<Rows> facts = queries.run();
+  for_dumped_rows(facts[0], by_key, [](Definition& table, const Rows& rows, int i) {
+    table.object = rows.text(i, 1);
+    table.is_partitioned = rows.flag(i, 2);
+    table.root = key_in(rows, i, 3);
+    table.lacks_row_security = rows.flag(i, 4);
+  });
+  for_dumped_rows(facts[1], by_key, [](Definition& table, const Rows& rows, int i) {
+    table.parts.push_back({.kind = rows.text(i, 1),
+                           .name = rows.text(i, 2),
+                           .text = rows.text(i, 3),
+                           .collation = rows.text(i, 4),
+                           .default_value = rows.text(i, 5),
+                           .generated = rows.text(i, 6),
+                           .not_null = rows.flag(i, 7),
+                           .has_custom_type = rows.flag(i, 8)});
+  });
+  for_dumped_rows(facts[2], by_key, [](Definition& constraint, const Rows& rows, int i) {
+    constraint.object = rows.text(i, 1);
+    constraint.constraint = rows.text(i, 2);
+    constraint.is_partitioned = rows.flag(i, 3);
+    constraint.root = key_in(rows, i, 4);
+    constraint.query = rows.text(i, 5);
+    constraint.has_forced_policy = rows.flag(i, 6);
+    constraint.parent = static_cast<Oid>(rows.number(i, 7));
+  });
+  for_dumped_rows(facts[3], by_key, [](Definition& index, const Rows&, int) { index.stage = Stage::kTables; });
+  for_dumped_rows(facts[4], by_key, [](Definition& index, const Rows& rows, int i) {
+    index.indexed = rows.text(i, 1);
+    index.is_partitioned = rows.flag(i, 2);
+  });
+}
+
 std::vector<Definition> read_definitions(Connection& sql, const Context& context, std::vector<std::string> excluded) {
-  sql.query("SELECT set_config('search_path', '', false)");
-  const Rows own = sql.query(fmt::format(
-      "SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND {}", kIsSinksTable));
+  const Rows own = sql.query(
+      fmt::format("SELECT set_config('search_path', '', false);"
+                  "SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND {}",
+                  kIsSinksTable));
   for (int i = 0; i < own.size(); ++i) excluded.push_back(sql::quote(own.view(i, 0)) + '.' + sql::quote(own.view(i, 1)));
   std::vector<Definition> definitions;
 
   std::map<std::string, int> uses;
   Stage stage = Stage::kTables;
-  const std::vector<Entry> entries = parse_dump(dump_schema(sql, context, excluded));
+  const std::vector<Entry> entries = parse_dump(current_dump(sql, context, excluded));
   const RelatedEntries related(entries);
   for (const Entry& entry : entries) {
     if (is_sources_own(entry)) continue;

@@ -39,6 +39,8 @@ struct Definition {
   std::string object = {};      // the quoted name of a table or enum, or of a constraint's table
   std::string constraint = {};  // quoted
   std::string root = {};        // of a partition: the key of its partitioned table
+  std::string indexed = {};     // the quoted name of an index's table
+  Oid parent = 0;               // the table that a foreign key refers to, or its partition root; not in the JSON
   bool is_partitioned = false;
   bool lacks_row_security = false;
   bool has_forced_policy = false;  // a foreign key has a table whose owner cannot see all rows
@@ -54,6 +56,9 @@ struct Definition {
 // Runs pg_dump, and adds what only the catalog has. The order is pg_dump's. Sets the session's search path to none.
 [[nodiscard]] std::vector<Definition> read_definitions(postgres::Connection& sql, const Context& context,
                                                        std::vector<std::string> excluded);
+
+// Reads the members other than `type`, `key`, `sql` and `stage`. The search path must be empty.
+void add_catalog_facts(postgres::Connection& sql, std::vector<Definition>& definitions);
 
 // A condition on the row `c` of pg_class, which is true for the bookkeeping tables of a sink.
 inline constexpr const char* kIsSinksTable = "c.relname ~ '^sluice_(offsets|tables|held|suspended|move|(reload|load)_.*)$'";

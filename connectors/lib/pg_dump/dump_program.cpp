@@ -121,13 +121,19 @@ std::string find_program(const postgres::Connection& sql, const Context& context
                   server, found));
 }
 
-std::string dump_schema(const postgres::Connection& sql, const Context& context, const std::vector<std::string>& excluded) {
+std::optional<std::string> dump_schema(const postgres::Connection& sql, const Context& context, const std::vector<std::string>& excluded,
+                                       const std::string& snapshot) {
   ProcessSpec spec{.arguments = {find_program(sql, context), "--dbname=service=sluice", "--no-password", "--section=pre-data",
                                  "--section=post-data", "--no-blobs", "--no-tablespaces", "--no-subscriptions", "--encoding=UTF8",
                                  "--lock-wait-timeout=60000"}};
   for (const std::string& table : excluded) spec.arguments.push_back("--exclude-table=" + table);
+  if (!snapshot.empty()) spec.arguments.push_back("--snapshot=" + snapshot);
+  // The login can name its certificates by relative paths.
+  std::error_code is_deleted;
+  if (const fs::path directory = fs::current_path(is_deleted); ::access(directory.c_str(), X_OK) == 0) spec.directory = directory;
   add_login(sql, spec);
   ProgramOutput output = run_program(spec, context);
+  if (!output.succeeded && !snapshot.empty() && output.errors.find(snapshot) != std::string::npos) return std::nullopt;
   if (!output.succeeded) compare::reject_request("pg_dump failed: " + output.errors.substr(0, output.errors.find('\n')));
   if (output.text.find("\nSET standard_conforming_strings = off;\n") < output.text.find("\n-- Name: "))
     compare::reject_request(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,6 +13,8 @@ namespace sluice::pg_dump {
 [[nodiscard]] std::string find_program(const postgres::Connection& sql, const Context& context);
 
 // The pre-data and post-data sections of the connection's database, without the tables of these quoted names.
-[[nodiscard]] std::string dump_schema(const postgres::Connection& sql, const Context& context, const std::vector<std::string>& excluded);
+// Returns nothing if pg_dump cannot import `snapshot`, as behind a load balancer. An empty one stands for the present.
+[[nodiscard]] std::optional<std::string> dump_schema(const postgres::Connection& sql, const Context& context,
+                                                     const std::vector<std::string>& excluded, const std::string& snapshot);
 
 }  // namespace sluice::pg_dump

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/pg_dump/large_objects.hpp"
 
+#include <vector>
+
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::pg_dump {
 namespace {
@@ -13,28 +16,30 @@ using postgres::Rows;
 constexpr std::int64_t kLargeObjectPageBytes = 600'000;  // before base64
 constexpr std::int64_t kLargeObjectPieceBytes = 100;     // for the other members of a piece
 
+// Reads from offset $2 of object $1 on, until $3 bytes are used up. Each piece costs $4 bytes besides its data.
+constexpr const char* kLargeObjectPage = R"(
+    WITH RECURSIVE piece (id, start, space, data) AS (
+      SELECT oid, start, $3::int, lo_get(oid, start, $3) FROM (
+        SELECT oid, CASE WHEN oid = $1::oid THEN $2::bigint ELSE 0 END AS start FROM pg_largeobject_metadata
+        WHERE oid >= $1 ORDER BY 1 LIMIT 1) first
+      UNION ALL SELECT oid, 0, rest, lo_get(oid, 0, rest) FROM piece, greatest(space - length(data) - $4, 1) rest,
+        LATERAL (SELECT oid FROM pg_largeobject_metadata WHERE oid > id ORDER BY 1 LIMIT 1) following
+      WHERE length(data) < space AND space > 1)
+    SELECT id, start, translate(encode(data, 'base64'), E'\n', ''), length(data), space FROM piece ORDER BY id)";
+
 }  // namespace
 
 std::string read_large_objects(postgres::Connection& sql, JsonValue from) {
-  std::int64_t offset = from["offset"].as_int64().value_or(0);
-  const Rows ids =
-      sql.query("SELECT oid FROM pg_largeobject_metadata WHERE oid >= $1::bigint::oid ORDER BY 1 LIMIT $2",
-                {std::to_string(from["id"].as_int64().value_or(0)), std::to_string((kLargeObjectPageBytes / kLargeObjectPieceBytes) + 1)});
-  if (ids.empty() || ids.view(0, 0) != from["id"].text()) offset = 0;
+  const Rows rows =
+      sql.query(kLargeObjectPage, {std::to_string(from["id"].as_int64().value_or(0)), std::to_string(from["offset"].as_int64().value_or(0)),
+                                   std::to_string(kLargeObjectPageBytes), std::to_string(kLargeObjectPieceBytes)});
   std::string pieces;
   std::string next = "null";
-  std::int64_t left = kLargeObjectPageBytes;
-  for (int i = 0; i < ids.size(); ++i, offset = 0) {
-    if (left > 0) {
-      const Rows piece = sql.query("SELECT length(d), translate(encode(d, 'base64'), E'\\n', '') FROM lo_get($1, $2, $3) d",
-                                   {ids.text(i, 0), std::to_string(offset), std::to_string(left)});
-      sql::append_item(pieces, fmt::format(R"({{"id":{},"offset":{},"data":"{}"}})", ids.view(i, 0), offset, piece.view(0, 1)), ",");
-      const auto size = static_cast<std::int64_t>(piece.number(0, 0));
-      offset += size;
-      if (size < std::exchange(left, left - size - kLargeObjectPieceBytes)) continue;
-    }
-    next = fmt::format(R"({{"id":{},"offset":{}}})", ids.view(i, 0), offset);
-    break;
+  for (int i = 0; i < rows.size(); ++i) {
+    sql::append_item(pieces, fmt::format(R"({{"id":{},"offset":{},"data":"{}"}})", rows.view(i, 0), rows.view(i, 1), rows.view(i, 2)), ",");
+    const std::uint64_t size = rows.number(i, 3);
+    const std::uint64_t space = rows.number(i, 4);
+    if (size == space || space == 1) next = fmt::format(R"({{"id":{},"offset":{}}})", rows.view(i, 0), rows.number(i, 1) + size);
   }
   return fmt::format(R"({{"pieces":[{}],"next":{}}})", pieces, next);
 }
@@ -45,12 +50,15 @@ void write_large_objects(postgres::Connection& sql, MoveRecords& records, JsonVa
   const std::string state = fmt::format(
       "SELECT EXISTS (SELECT FROM {} WHERE kind = 'large_object' AND name = $1::oid::text) FROM pg_largeobject_metadata WHERE oid = $1",
       records.table());
-  sql.query("BEGIN");
+  postgres::Pipeline pipeline(sql);
+  for (const JsonValue piece : pieces) pipeline.add(state, {std::string(piece["id"].text())});
+  const std::vector<Rows> states = pipeline.run();
+  auto next_state = states.begin();
   for (const JsonValue piece : pieces) {
     const std::string id(piece["id"].text());
     const std::string offset(piece["offset"].text());
     const std::string data(piece["data"].text());
-    const Rows existing = sql.query(state, {id});
+    const Rows& existing = *next_state++;
     if (!existing.empty() && !existing.flag(0, 0)) {
       const char* const same = "SELECT lo_get($1, $2, greatest(length(d), 1)) = d FROM decode($3, 'base64') d";
       if (sql.query(same, {id, offset, data}).flag(0, 0)) continue;
@@ -58,13 +66,13 @@ void write_large_objects(postgres::Connection& sql, MoveRecords& records, JsonVa
           fmt::format("the target has another large object with the OID {0}; remove it with SELECT lo_unlink({0})", id));
     }
     if (offset != "0") {
-      sql.query("SELECT lo_put($1, $2, decode($3, 'base64'))", {id, offset, data});
+      pipeline.add("SELECT lo_put($1, $2, decode($3, 'base64'))", {id, offset, data});
       continue;
     }
-    existing.empty() ? sql.query(records.set("large_object", id, "")) : sql.query("SELECT lo_unlink($1)", {id});
-    sql.query("SELECT lo_from_bytea($1, decode($2, 'base64'))", {id, data});
+    existing.empty() ? pipeline.add(records.set("large_object", id, "")) : pipeline.add("SELECT lo_unlink($1)", {id});
+    pipeline.add("SELECT lo_from_bytea($1, decode($2, 'base64'))", {id, data});
   }
-  sql.query("COMMIT");
+  pipeline.run();
 }
 
 }  // namespace sluice::pg_dump

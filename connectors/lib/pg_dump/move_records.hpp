@@ -13,6 +13,7 @@ namespace sluice::pg_dump {
 //
 //   created       a definition's key         a hash of the source's SQL
 //   unvalidated   a foreign key's key        the statements that complete it
+//   refreshed     a materialized view's key  empty
 //   large_object  its OID                    empty
 //   sink          the key of a move's sink   empty
 //   done          "large_objects"            empty

@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
+#include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <vector>
 
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/pg_dump/move_records.hpp"
 #include "connectors/lib/pg_dump/schema_diff.hpp"
+#include "connectors/lib/pg_dump/script_runner.hpp"
 
 namespace sluice::pg_dump {
 
@@ -40,27 +44,47 @@ class Restore {
     bool is_partial = false;         // some of the source's tables are not selected
   };
 
-  Restore(postgres::Connection& sql, MoveRecords& records, SchemaDiff& diff, const Options& options, StageResult& result);
+  Restore(postgres::Connection& sql, ScriptRunner& runner, MoveRecords& records, SchemaDiff& diff, const Options& options,
+          StageResult& result);
 
-  // Returns false if the later definitions must not follow.
-  [[nodiscard]] bool run(const Definition& source);
+  // Queues the statements of the first definition. It may read ahead for the others.
+  void add(std::span<const Definition> rest);
+  // Runs the queue and reports each statement. The definitions must still exist.
+  void flush();
 
  private:
+  struct Queued {
+    const Definition* source;
+    std::string statement;
+    std::optional<std::size_t> script;  // nothing if it is only planned
+  };
+
+  void queue(const Definition& source, const std::string& statement, const std::string& validation);
+  void find_present_values(std::span<const Definition> rest);
   [[nodiscard]] bool can_have_table(const Definition& source);
   [[nodiscard]] std::vector<std::string> plan(const Definition& source);
   // Returns the statement that adds the key without reading rows, and sets `validation`.
   [[nodiscard]] std::string unvalidated(const Definition& key, std::string& validation);
-  void find_orphans(const Definition& key);
-  void rehearse(const Definition& source, const std::string& statement);
+  [[nodiscard]] std::vector<std::string> tables_of(const Definition& key);
+  void look_ahead_for_orphans(std::span<const Definition> rest);
+  void find_orphans(std::span<const Definition> rest);
   // Returns false if the failure is a problem, and not only a reason to leave the object out.
   bool report_failure(const Definition& source, const std::string& statement, const postgres::SqlError& error);
 
   postgres::Connection& sql_;
+  ScriptRunner& runner_;
   MoveRecords& records_;
   SchemaDiff& diff_;
   const Options options_;
   StageResult& result_;
   const std::map<std::string, std::string> unvalidated_;
+  const std::map<std::string, std::string> refreshed_;
+  std::vector<Queued> queued_;
+  std::vector<Script> scripts_;
+  std::map<std::string, bool> is_present_;        // by the key of a sequence's value or an extension's rows
+  std::map<std::string, bool> may_have_orphans_;  // by key
+  std::optional<bool> sees_all_rows_;
+  bool lacks_table_ = false;          // the first stage has failed, so later errors are its consequences
   bool follows_pending_key_ = false;  // the last foreign key exists only on partitions so far
   bool has_left_out_;                 // other objects may depend on one that is missing
 };

@@ -154,6 +154,7 @@ std::vector<std::string> SchemaDiff::table_changes(const Definition& source, con
 std::vector<std::string> SchemaDiff::primary_key_changes(const Definition& source, const Definition& table, const Part& key) const {
   const std::string existing = fmt::format("ADD CONSTRAINT {} {};", source.constraint, key.text);
   const std::string wanted = source.sql.substr(std::min(source.sql.find("ADD CONSTRAINT "), source.sql.size()));
+  if (existing == wanted && key.name == source.constraint) return {};
   if (existing == wanted) return {fmt::format("ALTER TABLE {} RENAME CONSTRAINT {} TO {};", source.object, key.name, source.constraint)};
   if (!created_.contains(table.key) && !std::ranges::is_permutation(existing, wanted)) return {};
   return {fmt::format("ALTER TABLE {} DROP CONSTRAINT {};\n{}", source.object, key.name, source.sql)};
@@ -175,6 +176,12 @@ std::vector<std::string> SchemaDiff::statements(const Definition& source) const 
   if (existing == nullptr) return {source.sql};
   if (source.type == "TABLE") return table_changes(source, *existing);
   std::vector<std::string> statements;
+  // A table can get its replica identity during the move, so that it is followed.
+  for (const std::string& line :
+       source.type == "INDEX" || source.type == "CONSTRAINT" ? split_lines(source.sql) : std::vector<std::string>()) {
+    const bool sets_identity = line.starts_with("ALTER TABLE ONLY ") && line.find(" REPLICA IDENTITY USING INDEX ") != std::string::npos;
+    if (sets_identity && existing->sql + '\n' + line == source.sql) statements.push_back(line);
+  }
   for (const Part& label : source.parts) {
     if (existing->part(label.kind, label.name) != nullptr || existing->parts.empty()) continue;
     statements.push_back(fmt::format("ALTER TYPE {} ADD VALUE {} {};", source.object, label.name,

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -7,7 +11,10 @@
 #include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/pg_dump/dump_program.hpp"
 #include "connectors/lib/pg_dump/large_objects.hpp"
+#include "connectors/lib/pg_dump/named_tables.hpp"
+#include "connectors/lib/pg_dump/recorded_schema.hpp"
 #include "connectors/lib/pg_dump/restore.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::pg_dump {
 namespace {
@@ -15,6 +22,7 @@ namespace {
 using postgres::Connection, postgres::Rows, postgres::SqlError;
 
 constexpr Duration kRehearsalPageTime{60'000};
+constexpr std::int64_t kMoveJobsMax = 16;
 
 // The tables that this sink has written. {} is the schema of its bookkeeping.
 constexpr const char* kMirroredTables = R"(
@@ -36,25 +44,50 @@ constexpr const char* kColumnSequences = R"(
       JOIN pg_sequence ON seqrelid = sequence JOIN pg_attribute ON attrelid = owner AND attnum = number JOIN pg_type y ON y.oid = atttypid
     WHERE typcategory = 'N' AND owner IN ({}))";
 
+// A validation locks out only other validations of its table. A partitioned table has several statements, which lock more.
+Script validation_script(const std::string& statements) {
+  constexpr std::string_view kAlter = "ALTER TABLE ";
+  const std::size_t end = statements.find(" VALIDATE CONSTRAINT ");
+  if (!statements.starts_with(kAlter) || end == std::string::npos || statements.find('\n') != std::string::npos) return {.sql = statements};
+  const std::string table = statements.substr(kAlter.size(), end - kAlter.size());
+  return {.sql = statements, .phase = "validate", .lane = table, .table = table};
+}
+
 // Runs one stage of the action.
 class MoveTarget {
  public:
   MoveTarget(Connection& sql, const Context& context, const SinkFacts& sink, JsonValue arguments)
-      : sql_(sql), context_(context), sink_(sink), arguments_(arguments), source_(arguments["sluice_relayed"]), records_(sql) {
+      : sql_(sql),
+        context_(context),
+        sink_(sink),
+        arguments_(arguments),
+        source_(arguments["sluice_relayed"]),
+        records_(sql),
+        runner_(sql, std::bind_front(&MoveTarget::connect_again, this, sql.same_server()),
+                static_cast<std::size_t>(std::clamp<std::int64_t>(arguments["jobs"].as_int64().value_or(1), 1, kMoveJobsMax))) {
     source_["next"].append_json(next_);
   }
 
   std::string run() {
     const std::string stage = compare::text_argument(arguments_["stage"], "stage");
-    // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running.
-    if (flag("apply")) sql_.query("SELECT pg_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context_.connector_key())});
+    // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running, on any of its connections.
+    if (flag("apply"))
+      sql_.query(
+          fmt::format("SELECT pg_advisory_lock({0}); SELECT pg_advisory_lock_shared({0}); SELECT pg_advisory_unlock({0})", lock_key()));
     sql_.set_up(postgres::Workload::kAction);
     sql_.query(fmt::format("SET check_function_bodies = false; {}", kRaiseIndexMemory));  // the first is pg_dump's own setting
     silence_event_triggers(sql_);
+    if (stage == "writes") return sink_.obstacle.empty() ? count_writes(sql_, arguments_["tables"]) : "{}";
     if (stage == "sequences") {
       advance_column_sequences();
     } else if (stage == "validate") {
       validate_foreign_keys();
+    } else if (stage == "analyze") {
+      if (sink_.obstacle.empty()) analyze_tables(sql_, arguments_["tables"]);
+    } else if (stage == "drop") {
+      drop_created_tables(sql_, arguments_["tables"], records_.table());
+    } else if (stage == "dump") {
+      static_cast<void>(dump_target());
     } else if (stage == "release") {
       records_.drop();
     } else {
@@ -66,6 +99,29 @@ class MoveTarget {
  private:
   [[nodiscard]] bool flag(std::string_view name) const { return arguments_[name].as_bool().value_or(false); }
 
+  [[nodiscard]] std::string lock_key() const {
+    return fmt::format("hashtext('sluice_cutover ' || {})", postgres::string_literal(context_.connector_key()));
+  }
+
+  // The session keeps the server's own limit on the memory of an index build, so that `jobs` does not multiply the raised one.
+  [[nodiscard]] std::unique_ptr<Connection> connect_again(const Connection::Options& server, const std::stop_token& stop) const {
+    auto sql = std::make_unique<Connection>(*sink_.server, context_, Connection::Kind::kSql, server, stop);
+    sql->set_up(postgres::Workload::kAction);
+    silence_event_triggers(*sql);
+    if (!sql->query(fmt::format("SELECT pg_try_advisory_lock_shared({}), set_config('search_path', '', false)", lock_key())).flag(0, 0))
+      sql.reset();
+    return sql;
+  }
+
+  [[nodiscard]] std::vector<Definition> dump_target() {
+    std::vector<std::string> excluded;
+    if (const Rows offsets =
+            sql_.query("SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass($1)", {sql::quote(sink_.offsets_table)});
+        !offsets.empty())
+      excluded.push_back(offsets.text(0, 0) + '.' + sql::quote(sink_.offsets_table));
+    return read_definitions(sql_, context_, excluded);
+  }
+
   void run_with_source(const std::string& stage) {
     if (!source_.exists()) compare::reject_request(fmt::format("the stage `{}` needs a source's key in `sluice_relay`", stage));
     const std::string obstacle = sink_.obstacle.empty() ? std::string(source_["obstacle"].text()) : sink_.obstacle;
@@ -73,12 +129,12 @@ class MoveTarget {
       return obstacle.empty() ? static_cast<void>(find_program(sql_, context_)) : result_.add_name("obstacles", obstacle);
     if (!obstacle.empty()) compare::reject_request(obstacle);
     if (stage == "large_objects") return copy_large_objects();
-    std::vector<std::string> excluded;
-    if (const Rows offsets =
-            sql_.query("SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass($1)", {sql::quote(sink_.offsets_table)});
-        !offsets.empty())
-      excluded.push_back(offsets.text(0, 0) + '.' + sql::quote(sink_.offsets_table));
-    SchemaDiff diff(read_definitions(sql_, context_, excluded), records_.read("created"));
+    for (const JsonValue item : source_["definitions"]) definitions_.push_back(Definition::from_json(item));
+    const std::map<std::string, std::string> created = records_.read("created");
+    const bool is_whole = source_["next"].is_null() && !arguments_["next"].exists();
+    std::optional<std::vector<Definition>> recorded =
+        flag("is_new") && is_whole ? recorded_schema(sql_, definitions_, created) : std::nullopt;
+    SchemaDiff diff(recorded ? *std::move(recorded) : dump_target(), created);
     if (stage == "compare") return compare_schemas(diff);
     if (stage == "tables") return restore(diff, Stage::kTables);
     if (stage == "indexes") return restore(diff, Stage::kIndexes);
@@ -99,7 +155,7 @@ class MoveTarget {
   }
 
   void restore(SchemaDiff& diff, Stage stage) {
-    Restore restore(sql_, records_, diff,
+    Restore restore(sql_, runner_, records_, diff,
                     {.stage = stage,
                      .applies = flag("apply"),
                      .rehearses = flag("rehearse"),
@@ -109,19 +165,23 @@ class MoveTarget {
     bool must_analyze = flag("analyze") && flag("apply");
     std::int64_t position = arguments_["next"].as_int64().value_or(0);
     const std::uint64_t deadline = postgres::deadline_after(context_, kRehearsalPageTime);
-    if (stage == Stage::kTables && flag("apply")) sql_.query(records_.set("sink", context_.connector_key(), ""));
+    if (stage == Stage::kTables && flag("apply"))
+      sql_.query(records_.set("sink", context_.connector_key(), "") +
+                 fmt::format("DELETE FROM {} WHERE kind = 'refreshed'", records_.table()));
     if (stage == Stage::kSwitch) add_source_notes();
-    for (const JsonValue item : source_["definitions"]) {
+    for (std::span<const Definition> rest = definitions_; !rest.empty(); rest = rest.subspan(1), ++position) {
       if (flag("rehearse") && context_.monotonic_ns() >= deadline) {
         next_ = std::to_string(position);
-        return;
+        break;
       }
-      ++position;
-      const Definition definition = Definition::from_json(item);
       // The query of a materialized view needs statistics.
-      if (definition.type == "MATERIALIZED VIEW DATA" && std::exchange(must_analyze, false)) analyze();
-      if (!restore.run(definition)) return;
+      if (rest.front().type == "MATERIALIZED VIEW DATA" && std::exchange(must_analyze, false)) {
+        restore.flush();
+        analyze();
+      }
+      restore.add(rest);
     }
+    restore.flush();
     if (must_analyze && source_["next"].is_null()) analyze();
   }
 
@@ -132,8 +192,7 @@ class MoveTarget {
   // `unmatched` lists the target's objects that this page of the source's lacks.
   void compare_schemas(const SchemaDiff& diff) {
     std::set<std::string> keys;
-    for (const JsonValue item : source_["definitions"]) {
-      const Definition definition = Definition::from_json(item);
+    for (const Definition& definition : definitions_) {
       keys.insert(definition.key);
       if (diff.is_equal(definition)) continue;
       if (diff.find(definition.key) != nullptr) {
@@ -161,9 +220,9 @@ class MoveTarget {
                       {std::string(context_.connector_key())});
   }
 
-  void execute(std::string_view object, const std::string& statement, const std::string& record = "") {
+  void execute(std::string_view object, const std::string& statement) {
     try {
-      sql_.query(statement + record);
+      sql_.query(statement);
       result_.add_statement(object, statement, "done");
     } catch (const SqlError& error) {
       result_.add_statement(object, statement, "failed", error.what());
@@ -180,10 +239,16 @@ class MoveTarget {
     const std::vector<std::string> known = compare::texts_argument(arguments_["except"], "except");
     sql_.query("SELECT set_config('search_path', '', false)");
     const Rows columns = query_mirrored(kColumnSequences);
+    postgres::Pipeline pipeline(sql_);
+    std::map<int, std::size_t> places;
     for (int i = 0; i < columns.size(); ++i) {
-      if (std::ranges::count(known, columns.view(i, 0)) > 0) continue;
+      if (std::ranges::count(known, columns.view(i, 0)) == 0) places[i] = pipeline.add(columns.text(i, 1));
+    }
+    const std::vector<Rows> results = pipeline.run_each();
+    for (const auto& [i, place] : places) {
       try {
-        if (const Rows set = sql_.query(columns.text(i, 1)); !set.empty())
+        results[place].check();
+        if (const Rows& set = results[place]; !set.empty())
           result_.add_statement(columns.view(i, 0),
                                 fmt::format("SELECT setval({}, {})", sql::quote(columns.view(i, 0), '\''), set.view(0, 0)), "done");
       } catch (const SqlError& error) {
@@ -197,9 +262,20 @@ class MoveTarget {
     sql_.query("SELECT set_config('search_path', '', false)");
     // In this order, a comment follows its key.
     const std::map<std::string, std::string> pending = records_.read("unvalidated");
+    std::vector<Script> scripts;
     for (auto it = pending.rbegin(); it != pending.rend(); ++it) {
-      const auto& [key, statements] = *it;
-      flag("apply") ? execute(key, statements, records_.erase("unvalidated", key)) : result_.add_statement(key, statements, "planned");
+      scripts.push_back(validation_script(it->second));
+      scripts.back().sql += records_.erase("unvalidated", it->first);
+    }
+    if (flag("apply")) runner_.run(scripts);
+    auto record = pending.rbegin();
+    for (const Script& script : scripts) {
+      const auto& [key, statements] = *record++;
+      result_.add_statement(key, statements,
+                            script.error    ? "failed"
+                            : flag("apply") ? "done"
+                                            : "planned",
+                            script.error ? script.error->what() : "");
     }
   }
 
@@ -209,6 +285,8 @@ class MoveTarget {
   const JsonValue arguments_;
   const JsonValue source_;
   MoveRecords records_;
+  ScriptRunner runner_;
+  std::vector<Definition> definitions_;  // this page of the source's
   StageResult result_;
   std::string next_;  // JSON: where the following call continues
 };

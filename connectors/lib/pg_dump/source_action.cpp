@@ -98,11 +98,12 @@ void add_extension_rows(Connection& sql, const std::string& captured, std::vecto
 }
 
 // A new owner may take the right to create objects. pg_dump's grants assume that owner, and an event trigger would fire on all of these.
+// Forced row security would keep a materialized view from being refreshed.
 int late_rank(const Definition& definition) {
   for (const char* prefix : {"EVENT TRIGGER ", "COMMENT EVENT TRIGGER ", "OWNER of EVENT TRIGGER "}) {
     if (definition.key.starts_with(prefix)) return 3;
   }
-  return definition.type.ends_with("ACL") ? 2 : definition.type == "OWNER" ? 1 : 0;
+  return definition.type.ends_with("ACL") ? 2 : definition.type == "OWNER" ? 1 : definition.type == "FORCED ROW SECURITY" ? 0 : -1;
 }
 
 std::string definitions_page(Connection& sql, const Context& context, const SourceFacts& source, std::string_view stage, std::size_t skip) {
@@ -120,6 +121,10 @@ std::string definitions_page(Connection& sql, const Context& context, const Sour
     if (definition.type == "USER MAPPING") notes.push_back({"A user mapping may hold a password", definition.key});
     return definition.type == "USER MAPPING";
   });
+  // The rows that refer to a table that is still empty are no orphans.
+  for (Definition& definition : definitions) {
+    if (source.deferred.contains(definition.parent)) definition.query.clear();
+  }
   if (stage != "compare") add_extension_rows(sql, captured, definitions);
   if (stage == "switch") add_sequence_values(sql, definitions, notes);
   std::multimap<int, Definition> ranked;

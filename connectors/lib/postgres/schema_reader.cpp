@@ -6,6 +6,7 @@
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/cutover/batch.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -93,8 +94,7 @@ std::vector<std::string> texts_of(const Rows& rows, int row, int column) {
   return compare::texts_argument(document.parse(rows.view(row, column)), "names");
 }
 
-std::vector<cutover::Column> read_columns(Connection& sql, const std::string& oid) {
-  const Rows rows = sql.query(kColumnsQuery, {oid});
+std::vector<cutover::Column> read_columns(const Rows& rows) {
   std::vector<cutover::Column> columns;
   for (int i = 0; i < rows.size(); ++i) {
     cutover::Column& column = columns.emplace_back(cutover::Column{.name = rows.text(i, 0),
@@ -107,9 +107,8 @@ std::vector<cutover::Column> read_columns(Connection& sql, const std::string& oi
   return columns;
 }
 
-void read_sequences(Connection& sql, const std::string& oid, std::vector<cutover::Column>& columns) {
+void read_sequences(const Rows& rows, std::vector<cutover::Column>& columns) {
   using enum Sequence::Kind;
-  const Rows rows = sql.query(kColumnSequencesQuery, {oid});
   for (int i = 0; i < rows.size(); ++i) {
     const auto column = std::ranges::find(columns, rows.view(i, 0), &cutover::Column::name);
     if (column == columns.end()) continue;
@@ -124,15 +123,27 @@ void read_sequences(Connection& sql, const std::string& oid, std::vector<cutover
                         .minimum = rows.text(i, 8),
                         .maximum = rows.text(i, 9),
                         .cycles = rows.flag(i, 10)};
-    if (!column->sequence.is_readable) continue;
-    const Rows position = sql.query(fmt::format("SELECT last_value, is_called FROM {}.{}", quote(rows.view(i, 3)), quote(rows.view(i, 4))));
-    column->sequence.last_value = std::stoll(position.text(0, 0));
-    column->sequence.is_called = position.flag(0, 1);
   }
 }
 
-std::vector<cutover::Index> read_indexes(Connection& sql, const std::string& oid) {
-  const Rows rows = sql.query(kIndexPartsQuery, {oid});
+void read_sequence_positions(Connection& sql, std::vector<cutover::Table>& tables) {
+  Pipeline queries(sql);
+  std::vector<Sequence*> sequences;
+  for (cutover::Table& table : tables) {
+    for (cutover::Column& column : table.columns) {
+      if (column.sequence.kind == Sequence::Kind::kNone || !column.sequence.is_readable) continue;
+      sequences.push_back(&column.sequence);
+      queries.add(fmt::format("SELECT last_value, is_called FROM {}.{}", quote(column.sequence.schema), quote(column.sequence.name)));
+    }
+  }
+  const std::vector<Rows> positions = queries.run();
+  for (std::size_t i = 0; i < sequences.size(); ++i) {
+    sequences[i]->last_value = std::stoll(positions[i].text(0, 0));
+    sequences[i]->is_called = positions[i].flag(0, 1);
+  }
+}
+
+std::vector<cutover::Index> read_indexes(const Rows& rows) {
   std::vector<cutover::Index> indexes;
   for (int i = 0; i < rows.size(); ++i) {
     if (indexes.empty() || indexes.back().name != rows.view(i, 0)) {
@@ -164,8 +175,7 @@ std::string action_of(std::string_view code) {
   return code == "r" ? "RESTRICT" : code == "c" ? "CASCADE" : code == "n" ? "SET NULL" : code == "d" ? "SET DEFAULT" : "NO ACTION";
 }
 
-void read_constraints(Connection& sql, const std::string& oid, cutover::Table& table) {
-  const Rows rows = sql.query(kConstraintsQuery, {oid});
+void read_constraints(const Rows& rows, cutover::Table& table) {
   for (int i = 0; i < rows.size(); ++i) {
     const cutover::Named named{
         .name = rows.text(i, 0), .deferrable = rows.flag(i, 1), .deferred = rows.flag(i, 2), .validated = rows.flag(i, 3)};
@@ -178,44 +188,73 @@ void read_constraints(Connection& sql, const std::string& oid, cutover::Table& t
   }
 }
 
-std::vector<cutover::Note> read_notes(Connection& sql, const char* query, const std::string& oid) {
-  const Rows rows = sql.query(query, {oid});
+std::vector<cutover::Note> read_notes(const Rows& rows) {
   std::vector<cutover::Note> notes;
   notes.reserve(static_cast<std::size_t>(rows.size()));
   for (int i = 0; i < rows.size(); ++i) notes.push_back({rows.text(i, 0), rows.text(i, 1)});
   return notes;
 }
 
+struct SchemaRequest {
+  cutover::TableName name;
+  bool with_schema = false;
+};
+
+std::vector<cutover::Table> read_schemas(Connection& sql, const std::vector<SchemaRequest>& requests) {
+  Pipeline queries(sql);
+  for (const SchemaRequest& request : requests) {
+    queries.add(
+        "SELECT c.oid, n.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
+        "WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p')",
+        {request.name.schema, request.name.name});
+  }
+  const std::vector<Rows> found = queries.run();
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    if (found[i].empty()) compare::reject_request(fmt::format("there is no table {}.{}", requests[i].name.schema, requests[i].name.name));
+    for (const char* query : {kColumnsQuery, kIndexPartsQuery, kTableNotesQuery, kColumnSequencesQuery, kConstraintsQuery})
+      queries.add(query, {found[i].text(0, 0)});
+    if (requests[i].with_schema) queries.add(kSchemaNotesQuery, {found[i].text(0, 1)});
+  }
+  const std::vector<Rows> results = queries.run();
+  auto result = results.begin();
+  std::vector<cutover::Table> tables;
+  for (const SchemaRequest& request : requests) {
+    cutover::Table& table = tables.emplace_back(cutover::Table{.dialect = cutover::Dialect::kPostgres});
+    table.columns = read_columns(*result++);
+    table.indexes = read_indexes(*result++);
+    table.notes = read_notes(*result++);
+    read_sequences(*result++, table.columns);
+    read_constraints(*result++, table);
+    if (request.with_schema) table.database_notes = read_notes(*result++);
+  }
+  read_sequence_positions(sql, tables);
+  return tables;
+}
+
 }  // namespace
 
 cutover::Table read_schema(Connection& sql, const cutover::TableName& name, bool with_schema) {
-  const Rows found = sql.query(
-      "SELECT c.oid, n.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace "
-      "WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p')",
-      {name.schema, name.name});
-  if (found.empty()) compare::reject_request(fmt::format("there is no table {}.{}", name.schema, name.name));
-  const std::string oid = found.text(0, 0);
-  cutover::Table table{.dialect = cutover::Dialect::kPostgres,
-                       .columns = read_columns(sql, oid),
-                       .indexes = read_indexes(sql, oid),
-                       .notes = read_notes(sql, kTableNotesQuery, oid)};
-  read_sequences(sql, oid, table.columns);
-  read_constraints(sql, oid, table);
-  if (with_schema) table.database_notes = read_notes(sql, kSchemaNotesQuery, found.text(0, 1));
-  return table;
+  return std::move(read_schemas(sql, {{name, with_schema}}).front());
 }
 
-std::string describe_schema(Connection& sql, const ActionRequest& request, const compare::OpenTable& open) {
+std::string describe_schema(Connection& sql, const ActionRequest& request, const CapturedColumns& captured) {
   JsonDocument document;
-  return cutover::respond_to_tables(document.parse(request.arguments), [&](JsonValue item) {
+  const JsonValue arguments = document.parse(request.arguments);
+  std::vector<SchemaRequest> requests;
+  std::vector<std::set<std::string>> columns;
+  static_cast<void>(cutover::respond_to_tables(arguments, [&](JsonValue item) {
     const cutover::TableName name{compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")};
-    std::set<std::string> captured;
-    for (const compare::Column& column : open(name.schema, name.name)->columns()) captured.insert(column.name);
-    // The server then qualifies every function and type that is not its own.
-    sql.query("SET search_path = pg_catalog");
-    cutover::Table table = read_schema(sql, name, item["with_database"].as_bool().value_or(false));
-    table.keep_columns(captured);
-    return table.to_json();
+    requests.push_back({name, item["with_database"].as_bool().value_or(false)});
+    columns.push_back(captured(name));
+    return std::string();
+  }));
+  // The server then qualifies every function and type that is not its own.
+  sql.query(session_setup(Workload::kAction, PQserverVersion(sql.get())) + "SET search_path = pg_catalog");
+  std::vector<cutover::Table> tables = read_schemas(sql, requests);
+  std::size_t next = 0;
+  return cutover::respond_to_tables(arguments, [&](JsonValue) {
+    tables[next].keep_columns(columns[next]);
+    return tables[next++].to_json();
   });
 }
 

@@ -116,7 +116,7 @@ std::string PostgresSink::act_detached(const Config& config, Context& context, c
   Connection sql(config, context);
   if (request.name == pg_dump::kMove.name) {
     const char* const obstacle = config.schema.empty() && config.table.empty() ? "" : "the sink's `schema` or `table` renames the tables";
-    return pg_dump::move_into(sql, context, request, {.obstacle = obstacle, .offsets_table = config.offsets_table});
+    return pg_dump::move_into(sql, context, request, {.obstacle = obstacle, .offsets_table = config.offsets_table, .server = &config});
   }
   const auto target_of = [&](const std::string& schema, const std::string& name) { return find_target(sql, config, schema, name); };
   if (request.name == cutover::kCutOver.name) return cut_over(sql, config, context, request, {config.offsets_table, target_of});

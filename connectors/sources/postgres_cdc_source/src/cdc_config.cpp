@@ -32,6 +32,9 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional<std::vector<std::string>>("exclude_tables", &CdcConfig::exclude_tables, {}, "Tables or patterns that are not captured.");
   b.optional<std::vector<std::string>>("exclude_columns", &CdcConfig::exclude_columns, {},
                                        "Columns that are left out of every event, such as `public.users.password` or `*.*.secret_*`.");
+  b.optional("defer_tables", &CdcConfig::defer_tables, false,
+             "Skip the tables that are `UNLOGGED` or have no usable replica identity, instead of holding them. `sluice copy --with-schema` "
+             "sets it, and copies them during `--finish`.");
   b.optional("skip_foreign_schemas", &CdcConfig::skip_foreign_schemas, false,
              "Let `*.*` skip `sink_schemas`, the schemas of extensions, and those in which the user can capture no table.");
   b.optional<std::vector<std::string>>("sink_schemas", &CdcConfig::sink_schemas, {},

@@ -13,6 +13,7 @@ namespace sluice::postgres {
 struct CdcConfig : ConnectionConfig, cdc::CaptureSettings, cdc::QuerySettings {
   std::string publication;
   std::string slot;
+  bool defer_tables = false;
   bool skip_foreign_schemas = false;
   std::vector<std::string> sink_schemas;
   bool failover_slot = false;

@@ -8,7 +8,7 @@
 #include "cdc_source.hpp"
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/postgres/compared_table.hpp"
-#include "connectors/lib/postgres/cutover.hpp"
+#include "move_action.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -78,19 +78,6 @@ void list_selected(Connection& sql, const CdcConfig& config, const TableSelectio
   }
 }
 
-pg_dump::SourceFacts facts_for_move(Connection& sql, const CdcConfig& config, const TableSelection& selection) {
-  pg_dump::SourceFacts facts{.slot = config.snapshot_only ? "" : config.slot, .publication = config.publication};
-  const CatalogListing listing(sql, config.publication);
-  bool omits_columns =
-      !config.exclude_columns.empty() || !config.debezium.column_include_list.empty() || !config.debezium.column_exclude_list.empty();
-  for (const auto& [oid, entry] : selection.select(sql, listing, CdcState()).tables) {
-    facts.tables.insert(oid);
-    omits_columns = omits_columns || !listing.tables.at(oid).column_list.empty();
-  }
-  if (omits_columns) facts.obstacle = "the source leaves out some columns";
-  return facts;
-}
-
 }  // namespace
 
 std::string CdcSource::act_detached(const Config& given, Context& context, const ActionRequest& request) {
@@ -105,13 +92,10 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
     return check.json();
   }
-  if (request.name == pg_dump::kMove.name) return pg_dump::move_from(sql, context, request, facts_for_move(sql, config, selection));
+  if (request.name == pg_dump::kMove.name) return act_for_move(sql, config, context, request);
   debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
+  if (request.name == cutover::kSchema.name) return describe_for_move(sql, config, request);
   const debezium::NameFilter lists(config.debezium);
-  // A move describes its tables before the source has published them.
-  const TableSelection::Result described = request.name == cutover::kSchema.name
-                                               ? selection.select(sql, CatalogListing(sql, config.publication), CdcState())
-                                               : TableSelection::Result();
   BatchedReads reads(sql);
   std::map<Oid, std::string> filters;  // a batch opens each table several times
   const auto open = [&](const std::string& schema, const std::string& name) {
@@ -120,10 +104,6 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     const bool may_lack_publication =
         config.snapshot_only || (request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}));
     if (rows.empty() && may_lack_publication) rows = columns_before_publication(sql, config.publication, schema, name);
-    if (rows.empty() && !described.tables.empty()) {
-      Rows all = columns_before_publication(sql, /*publication=*/"", schema, name);
-      if (!all.empty() && described.tables.contains(static_cast<Oid>(all.number(0, 0)))) rows = std::move(all);
-    }
     if (rows.empty() && config.publication.empty()) compare::reject_request(fmt::format("the source has no table {}.{}", schema, name));
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};
@@ -137,7 +117,6 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
                                            ComparedTable::Options{.schema = schema, .name = name, .filter = filter, .columns = captured});
   };
   if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
-  if (request.name == cutover::kSchema.name) return describe_schema(sql, request, open);
   return reads.respond(context, request, [&](const ActionRequest& one) { return compare::act_on_source(context, one, open); });
 }
 

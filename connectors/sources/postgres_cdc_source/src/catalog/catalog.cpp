@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "catalog/deferred_tables.hpp"
 #include "catalog/table_details.hpp"
 
 namespace sluice::postgres {
@@ -167,6 +168,7 @@ Observation Catalog::describe(const CdcState& state) {
     seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));
   }
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
+  if (config_.defer_tables && !config_.snapshot_only) defer_unfollowable_tables(listing, seen);
   seen.warnings = std::move(selected.unmatched);
   seen.excluded = selected.excluded;
   for (const auto& [schema, skipped] : selected.skipped)

@@ -19,8 +19,9 @@ struct Observation {
   std::map<std::string, Problem> notes = {};  // like `warnings`, for what is probably intended
   Exclusions excluded = {};
   std::vector<TableName> unwanted = {};    // are in the publication, and were excluded or taken out of `tables`
-  std::vector<std::string> withheld = {};  // the labels of the tables that only an earlier name excludes, as probably intended
+  std::vector<std::string> withheld = {};  // the labels of the tables that are deferred, or that only an earlier name excludes
   bool publishes_all = false;              // the publication is FOR ALL TABLES
+  Definitions deferred = {};               // are selected, but left out of `tables` by `defer_tables`
 };
 
 // Finds the tables to capture, and keeps the publication in step with them.
