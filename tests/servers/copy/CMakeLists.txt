@@ -7,6 +7,8 @@ sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
 sluice_python_test(Copy.stopped_follow stopped_follow_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.move move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} OneOff)
 sluice_python_test(Copy.move_followed move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} Followed)
+sluice_python_test(Copy.move_finish move_finish_test.py PYTHON /usr/bin/python3)
+sluice_python_test(Copy.move_batches move_batches_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.move_roles move_roles_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.move_software move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} OtherSoftware)
 sluice_python_test(Copy.move_into_mariadb mysql_move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} IntoMariadb)

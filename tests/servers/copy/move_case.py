@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two PostgreSQL databases of the user `app`, who is no superuser, and a schema with every kind of object that such a user can create."""
+import contextlib
 import difflib
 import json
 import re
 import signal
+import threading
 
 from tests.integration.copy.copy_case import CopyCase
 from tests.support.waiting import wait_for
@@ -97,6 +99,22 @@ class MoveCase(CopyCase):
         self.printed = log.read_text()
         self.assertIn(until, self.printed)
         return process
+
+    @contextlib.contextmanager
+    def writing(self, statement):
+        done = threading.Event()
+
+        def write():
+            while not done.wait(0.02):
+                self.old(statement)
+
+        writer = threading.Thread(target=write)
+        writer.start()
+        try:
+            yield
+        finally:
+            done.set()
+            writer.join()
 
     def stop(self, process):
         process.send_signal(signal.SIGINT)

@@ -4,7 +4,6 @@ import contextlib
 import os
 import random
 import subprocess
-import threading
 
 from tests.integration.copy.copy_case import SHOP, WAREHOUSE
 from tests.servers.copy.move_case import APPLICATION, NEW, OLD, SCHEMA, MoveCase
@@ -111,22 +110,6 @@ class OneOff(MoveCase):
 
 
 class Followed(MoveCase):
-    @contextlib.contextmanager
-    def writing(self, statement):
-        done = threading.Event()
-
-        def write():
-            while not done.wait(0.02):
-                self.old(statement)
-
-        writer = threading.Thread(target=write)
-        writer.start()
-        try:
-            yield
-        finally:
-            done.set()
-            writer.join()
-
     def test_the_application_moves_under_load(self):
         self.old(SCHEMA)
         with self.writing("""WITH u AS (INSERT INTO users (email) VALUES (md5(random()::text)) RETURNING id)
@@ -137,7 +120,7 @@ class Followed(MoveCase):
             self.stop(process)
             self.assertIn("still being written", self.finish(self.start(OLD, NEW, "--finish"), code=1)[1])
         result = self.finish_copy()
-        self.assertEqual((result["not_carried_over"], result["warnings"], result["verification"]), ([], [], None))
+        self.assertEqual((result["not_carried_over"], result["warnings"], result["not_compared_again"]), ([], [], []))
         self.assertEqual([row["sql"] for row in result["statements"] if "CREATE INDEX" in row["sql"]], [])
         self.assert_moved(APPLICATION)
 
@@ -154,7 +137,7 @@ class Followed(MoveCase):
 
     def test_a_table_without_a_key_is_fixed_while_the_copy_runs(self):
         self.old(f"{PARENTS}; CREATE TABLE visits (page text); INSERT INTO visits VALUES ('/')")
-        process = self.follow(OLD, "--with-schema", until="The copy keeps running")
+        process = self.follow(OLD, "--with-schema", until="visits REPLICA IDENTITY FULL")
         self.old("ALTER TABLE visits REPLICA IDENTITY FULL")
         log = self.root / "follow.log"
         wait_for(lambda: "Ready to finish" in log.read_text(), "the copy to become ready", seconds=120)
@@ -175,12 +158,14 @@ class Followed(MoveCase):
 
     def test_a_repeated_finish_keeps_the_application_s_writes(self):
         self.old(f"""{PARENTS}; SELECT lo_from_bytea(5000, 'old'); CREATE TABLE secret (id int PRIMARY KEY REFERENCES parent);
-            ALTER TABLE secret ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY own ON secret USING (id > 0)""")
+            ALTER TABLE secret ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY own ON secret USING (id > 0);
+            CREATE TABLE visits (page text)""")
         self.stop(self.follow(SHOP, "--with-schema"))
-        self.new("INSERT INTO child VALUES (9, 99)")
+        self.sql("SET session_replication_role = replica; INSERT INTO child VALUES (9, 99)")
         self.assertRegex(self.finish(self.start(SHOP, NEW, "--finish"), code=1)[1], "(?s)The application can start.*child_parent_fkey")
-        self.new("DELETE FROM child WHERE id = 9; SELECT lo_put(5000, 0, 'new')")
+        self.new("DELETE FROM child WHERE id = 9; SELECT lo_put(5000, 0, 'new'); INSERT INTO visits VALUES ('new')")
         self.finish_copy(SHOP)
+        self.assertEqual(self.new("TABLE visits"), "new")
         self.assertEqual(self.new("SELECT encode(lo_get(5000), 'escape'); SELECT count(*) FROM pg_constraint WHERE NOT convalidated"), "new\n0")
 
     def test_finishing_a_plain_copy_compares_it_and_cleans_up(self):

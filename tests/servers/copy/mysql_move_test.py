@@ -111,6 +111,15 @@ class IntoMariadb(FromPostgres, MysqlMoveCase):
         self.copy(self.url, NEW, "--with-schema", "--replace", "--type", re.search("'(.*)'", objects[1])[1])
         self.assertEqual(self.new("SELECT id FROM users WHERE email = 'ann@x'"), "1")
 
+    def test_a_table_without_a_key_is_copied_at_the_end(self):
+        self.old("""CREATE TABLE rooms (n int NOT NULL UNIQUE); INSERT INTO rooms VALUES (1);
+            CREATE TABLE members (id int PRIMARY KEY, room int REFERENCES rooms (n)); INSERT INTO members VALUES (1, 1)""")
+        self.follow_until_ready(OLD, self.url)
+        self.old("INSERT INTO rooms VALUES (2)")
+        self.finish_move(OLD, self.url)
+        self.assertEqual(self.my("SELECT * FROM rooms ORDER BY 1"), "1\n2")
+        self.assertIn("REFERENCES `rooms`", self.my("SHOW CREATE TABLE members"))
+
     def test_a_fresh_start_describes_a_table_that_its_publication_lacks(self):
         self.old("CREATE TABLE notes (id int PRIMARY KEY); INSERT INTO notes VALUES (1); CREATE TABLE unselected (id int PRIMARY KEY)")
         command = (OLD, self.url, "--table", "notes")

@@ -326,6 +326,8 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   if (value_field(attempt.move, "with_schema") == true) out.source.plugin_config["full_schema"] = true;
+  if (value_field(attempt.move, "with_schema") == true && options.follow && source.kind == AddressKind::kPostgres)
+    out.source.plugin_config.emplace("defer_tables", true);
   stage_files(*this, attempt, out);
   if (source.is_database() && options.follow) return out;
   if (source.is_database() && destination.is_sql() && attempt.replaces) out.source.plugin_config["snapshot_as_reload"] = true;

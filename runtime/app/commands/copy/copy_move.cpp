@@ -5,6 +5,7 @@
 #include <fmt/ranges.h>
 
 #include "core/base/clock.hpp"
+#include "runtime/app/commands/copy/child_copy.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/module.hpp"
@@ -75,7 +76,9 @@ std::unique_ptr<DatabaseMove> CopyMove::open(const std::stop_token& stop) const 
                       .into_postgres = job_.destination.kind == CopyAddress::Kind::kPostgres,
                       .with_schema = has_schema(),
                       .defer_foreign_keys = value_field(attempt_.move, "defer_foreign_keys") == true,
-                      .is_dumped = is_dumped_};
+                      .is_dumped = is_dumped_,
+                      .is_new = !job_.options.follow && !new_tables_.empty() && new_tables_.size() == endpoints_.tables().size(),
+                      .jobs = job_.options.jobs};
   for (const json::value& rule : array_field(attempt_.move, "types")) request.types.emplace_back(rule.as_string());
   request.act = [this, stop](bool on_sink, const std::string& action, const json::object& arguments) {
     return endpoints_.act(on_sink ? endpoints_.sink() : endpoints_.source(), on_sink ? "destination" : "source", action.c_str(), arguments,
@@ -102,6 +105,7 @@ Result<void> CopyMove::check() {
   const std::unique_ptr<DatabaseMove> move = open();
   if (!move) return fail(Errc::kInvalidArgument, "this copy needs the module `mirror`; build with -DSLUICE_MODULES=all");
   SLUICE_TRY(is_dumped_, move->check());
+  SLUICE_TRY(deferred_at_start_, list_deferred(/*with_versions=*/false, {}));
   return {};
 }
 
@@ -111,6 +115,7 @@ Result<void> CopyMove::begin(const std::vector<CopiedTable>& tables) {
     if (!tables[i].exists) new_tables_.push_back(endpoints_.tables()[i]);
   }
   if (!has_schema()) return {};
+  attempt_.move.as_object()["shapes"] = deferred_at_start_.by_label("shape");
   SLUICE_TRY(MoveResult created, open()->create_tables(endpoints_.tables()));
   // The later stages name again what this one has left out.
   return created.problems.empty() ? Result<void>() : keep(std::move(created));
@@ -118,35 +123,107 @@ Result<void> CopyMove::begin(const std::vector<CopiedTable>& tables) {
 
 void CopyMove::accompany(CopyWatch& watch) {
   if (attempt_.move.is_null() || !job_.options.follow) return;
-  watch.run_beside([this](const Remote& job, const std::stop_token& stop) {
-    return job_.options.finish ? cut_over(job, stop) : prepare_cutover(job, stop);
-  });
+  watch.run_beside([this](const Remote& job,
+                          const std::stop_token& stop) { return job_.options.finish ? cut_over(job, stop) : prepare_cutover(job, stop); },
+                   /*expects_tables=*/!deferred_at_start_.are_all());
 }
 
 // A problem does not end the copy, because the source keeps its WAL for a stopped one.
 Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token& stop) {
   SLUICE_CHECK(note("compared", nullptr));
-  SLUICE_TRY(MoveResult prepared, open(stop)->prepare(job, stop));
+  SLUICE_TRY(MoveResult prepared, deferred_at_start_.are_all() ? open(stop)->build_indexes() : open(stop)->prepare(job, stop));
   if (!has_schema()) return {};
   if (const Result<void> kept = keep(std::move(prepared)); !kept) {
     console_.report(kept.error());
     console_.warn("The copy still follows the source, but is not ready. Fix the problems, then stop it and run the same command again.");
     return {};
   }
-  SLUICE_CHECK(note("compared", json::string(format_rfc3339(system_clock().wall()))));
+  SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/false, stop));
+  SLUICE_CHECK(note("writes", result_.writes));
+  if (!deferred_at_start_.are_all()) SLUICE_CHECK(note("compared", json::string(format_rfc3339(system_clock().wall()))));
   if (!console_.json()) console_.print(std::exchange(result_.text, {}));
   std::ignore = flush_output();
+  if (!deferred.tables().empty()) console_.warn(deferred.notice());
   console_.warn("Ready to finish. Stop the application's writes and this copy, then run the same command with --finish.");
   return {};
 }
 
+Result<DeferredTables> CopyMove::list_deferred(bool with_versions, const std::stop_token& stop) const {
+  if (!has_schema() || !job_.options.follow || job_.source.kind != CopyAddress::Kind::kPostgres) return DeferredTables();
+  SLUICE_TRY(json::value listing,
+             endpoints_.act(endpoints_.source(), "source", "move", {{"stage", "deferred"}, {"versions", with_versions}}, stop));
+  return DeferredTables(std::move(listing));
+}
+
+Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::stop_token& stop) {
+  const json::array& tables = deferred.tables();
+  SLUICE_TRY(const json::value found,
+             endpoints_.act(endpoints_.sink(), "destination", "load_target", {{"step", "inspect"}, {"tables", tables}}, stop));
+  bool has_rows = false;
+  bool lacks_table = false;
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    const json::value& table = array_field(found, "tables").at(i);
+    lacks_table = lacks_table || value_field(table, "rows").is_null();
+    if (number_or_zero(table, "rows") == 0) continue;
+    has_rows = true;
+    const bool is_ours = value_field(value_field(attempt_.move, "deferred"), DeferredTables::label(tables[i])).is_string();
+    if (is_ours || attempt_.replaces || job_.options.replace) continue;
+    return fail(Error(CopyErrc::kNotEmpty, fmt::format("table {} is still to be copied, but already has rows", text_field(table, "name")))
+                    .with("hint", "Add --replace to overwrite them."));
+  }
+  const json::array migrated = deferred.migrated_since(value_field(attempt_.move, "shapes"));
+  if (!migrated.empty() && is_dumped_)
+    SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "drop"}, {"tables", migrated}}, stop));
+  SLUICE_CHECK(note("shapes", deferred.by_label("shape")));
+  if ((lacks_table || !migrated.empty()) && is_dumped_) {
+    SLUICE_TRY(MoveResult created, open(stop)->create_tables(tables));
+    SLUICE_CHECK(keep(std::move(created)));
+  }
+  SLUICE_CHECK(note("deferred", deferred.by_label("version")));
+  SLUICE_TRY(deferred_result_, run_child_copy(deferred.copy_arguments(job_, has_rows), work_.path(), stop));
+  if (job_.destination.kind == CopyAddress::Kind::kPostgres)
+    SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "analyze"}, {"tables", tables}}, stop));
+  return {};
+}
+
+Result<MoveResult> CopyMove::finish_unfollowed(const DeferredRows& rows, const std::stop_token& stop) {
+  const auto require_quiet = [&](const char* hint) -> Result<void> {
+    SLUICE_TRY(const std::string written, rows.find_written());
+    if (written.empty()) return {};
+    return fail(Error(CopyErrc::kFailed, fmt::format("the source is still being written: {} changed", written)).with("hint", hint));
+  };
+  if (value_field(attempt_.move, "switching") != true) {
+    SLUICE_CHECK(rows.copy());
+    SLUICE_CHECK(require_quiet(kStopWritesHint));
+    SLUICE_CHECK(note("switching", true));
+  }
+  SLUICE_TRY(MoveResult completed, open(stop)->complete(rows.tables));
+  SLUICE_CHECK(require_quiet(kStartOverHint));
+  return completed;
+}
+
 Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) {
   const bool is_compared = value_field(attempt_.move, "compared").is_string();
-
-  SLUICE_TRY(MoveResult finished, open(stop)->finish(job, stop, is_compared));
+  SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/true, stop));
+  DeferredRows rows{.tables = deferred.tables(), .copy = [&] { return copy_deferred(deferred, stop); }};
+  rows.find_written = [&]() -> Result<std::string> {
+    SLUICE_TRY(const DeferredTables now, list_deferred(/*with_versions=*/true, stop));
+    return now.written_since(value_field(attempt_.move, "deferred"));
+  };
+  SLUICE_TRY(MoveResult finished, deferred.are_all()
+                                      ? finish_unfollowed(rows, stop)
+                                      : open(stop)->finish(job, stop, is_compared, value_field(attempt_.move, "writes"), rows));
   SLUICE_CHECK(keep(std::move(finished)));
+  std::string text;
+  if (!rows.tables.empty()) {
+    text = fmt::format("Copied {} that could not be followed.\n", counted_noun(rows.tables.size(), "table"));
+    json::array& names = result_.json["copied_at_finish"].emplace_array();
+    for (const json::value& table : rows.tables) names.emplace_back(DeferredTables::label(table));
+  }
   if (is_compared)
-    result_.text.insert(0, fmt::format("The rows were found equal at {}Z.\n", text_field(attempt_.move, "compared").substr(0, 19)));
+    text += fmt::format("The {}rows were found equal at {}Z.\n", text.empty() ? "" : "followed ",
+                        text_field(attempt_.move, "compared").substr(0, 19));
+  result_.text.insert(0, text);
   return note("finished", true);
 }
 
@@ -158,7 +235,7 @@ void CopyMove::restore_suspended(bool validates, std::vector<std::string>& warni
       return warnings.push_back("any triggers and foreign keys that the copy has suspended are not restored: " + done.error().message());
     for (const json::value& problem : array_field(*done, "problems"))
       warnings.push_back(fmt::format("{}. {}", text_field(problem, "text"), text_field(problem, "hint")));
-    if (!validates) return;
+    if (!validates || value_field(*done, "validates") == false) return;
   }
 }
 
@@ -183,6 +260,7 @@ Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
 
 void CopyMove::release(std::vector<std::string>& warnings) {
   if (attempt_.move.is_null()) return;
+  for (const json::value& warning : array_field(deferred_result_, "warnings")) warnings.emplace_back(warning.as_string());
   const json::object stage{{"stage", "release"}};
   if (job_.options.follow && job_.source.kind == CopyAddress::Kind::kPostgres) {
     if (const auto dropped = endpoints_.act(endpoints_.source(), "source", "move", stage); !dropped) {

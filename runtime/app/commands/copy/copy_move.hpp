@@ -8,6 +8,7 @@
 
 #include "runtime/app/commands/copy/copy_watch.hpp"
 #include "runtime/app/commands/copy/database_move.hpp"
+#include "runtime/app/commands/copy/deferred_tables.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 
 namespace sluice::app {
@@ -16,7 +17,8 @@ namespace sluice::app {
 [[nodiscard]] Result<void> check_move_options(const CopyJob& job);
 
 // What a copy of a database does before, beside and after its rows: --with-schema, --finish, and restoring what the sink has suspended.
-// Its state is CopyAttempt::move, with the members `with_schema`, `types`, `defer_foreign_keys`, `compared` and `finished`.
+// Its state is CopyAttempt::move, with the members `with_schema`, `types`, `defer_foreign_keys`, `compared`, `writes`, `switching` and
+// `finished`. `shapes` describes the deferred tables as they were created, and `deferred` as --finish has begun to copy them.
 class CopyMove {
  public:
   // The references outlive this object.
@@ -47,6 +49,10 @@ class CopyMove {
   [[nodiscard]] Result<void> keep(MoveResult result);
   [[nodiscard]] Result<void> prepare_cutover(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<void> cut_over(const Remote& job, const std::stop_token& stop);
+  [[nodiscard]] Result<DeferredTables> list_deferred(bool with_versions, const std::stop_token& stop) const;
+  [[nodiscard]] Result<void> copy_deferred(const DeferredTables& deferred, const std::stop_token& stop);
+  // Takes the place of a cut-over if no table is followed.
+  [[nodiscard]] Result<MoveResult> finish_unfollowed(const DeferredRows& rows, const std::stop_token& stop);
 
   const Console& console_;
   const CopyJob& job_;
@@ -56,6 +62,8 @@ class CopyMove {
   boost::json::array new_tables_;  // of the source, if this run has begun the attempt
   bool is_dumped_ = false;         // check() has found that pg_dump can carry the schema
   MoveResult result_;
+  DeferredTables deferred_at_start_;
+  boost::json::value deferred_result_;  // of the one-off copy that this run has made
 };
 
 }  // namespace sluice::app

@@ -246,10 +246,10 @@ bool CopyWatch::tend_companion(std::span<const ConnectorStatus> statuses) {
     if (const Result<void> done = companion_result_.get(); !done) outcome_.failure = done.error();
     return !outcome_.failure && !job_.options.finish;
   }
-  const auto is_ready = [](const ConnectorStatus& status) {
+  const auto is_ready = [this](const ConnectorStatus& status) {
     if (status.type == config::ConnectorType::kSink)
       return status.state == pipeline::State::kRunning || status.state == pipeline::State::kPaused;
-    return status.state == pipeline::State::kRunning && !status.tables.empty() &&
+    return status.state == pipeline::State::kRunning && (!status.tables.empty() || !expects_tables_) &&
            std::ranges::all_of(status.tables, &plugin::TableStatus::is_streaming);
   };
   if (!companion_ || statuses.size() < 2 || !std::ranges::all_of(statuses, is_ready)) return true;

@@ -54,7 +54,10 @@ class CopyWatch final : public JobObserver {
   void on_complete(Complete complete) { complete_ = std::move(complete); }
   // Calls `companion` on a thread, once the source streams every table. It is repeated while the job is not ready for it. Its error ends
   // the copy, and so does its success with --finish.
-  void run_beside(Companion companion) { companion_ = std::move(companion); }
+  void run_beside(Companion companion, bool expects_tables) {
+    companion_ = std::move(companion);
+    expects_tables_ = expects_tables;
+  }
   // Runs the daemon with the configured job.
   [[noreturn]] void run(const CopyEndpoints& endpoints, bool shows_log);
 
@@ -105,6 +108,7 @@ class CopyWatch final : public JobObserver {
   Steady::time_point lag_shown_at_ = Steady::now();
   http::Router router_;
   Companion companion_;
+  bool expects_tables_ = true;
   std::stop_source companion_stop_;
   std::future<Result<void>> companion_result_;  // valid while it runs
   std::mutex mutex_;                            // guards stderr and the members below

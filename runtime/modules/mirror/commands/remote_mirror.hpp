@@ -58,6 +58,11 @@ class RemoteMirror {
   [[nodiscard]] static Result<RemoteMirror> open(Remote remote, const MirrorOptions& options, std::stop_token stop);
   [[nodiscard]] const MirrorOptions& options() const { return options_; }
   [[nodiscard]] const Remote& remote() const { return remote_; }
+  [[nodiscard]] RemoteMirror with_tables(std::vector<std::string> tables) const {
+    RemoteMirror other = *this;
+    other.options_.tables = std::move(tables);
+    return other;
+  }
   [[nodiscard]] Result<bool> has_action(mirror::Side side, std::string_view action) const;
 
   // The tables that the options select.

@@ -2,6 +2,7 @@
 #include "runtime/modules/mirror/move/copied_database.hpp"
 
 #include <algorithm>
+#include <future>
 
 #include <fmt/format.h>
 
@@ -33,13 +34,21 @@ class CopiedDatabase final : public DatabaseMove {
                  .types = request_.types,
                  .defer_foreign_keys = request_.defer_foreign_keys,
                  .requires_dump = true,
-                 .is_probed = request_.is_dumped},
+                 .is_probed = request_.is_dumped,
+                 .is_new = request_.is_new,
+                 .jobs = request_.jobs},
         ends_{.from_postgres = request_.from_postgres, .into_postgres = request_.into_postgres} {
     ends_.act = [this](mirror::Side side, const std::string& action, const json::object& arguments) {
       return request_.act(side == mirror::Side::kTarget, action, arguments);
     };
     ends_.relay = [this](json::object arguments) -> Result<json::value> {
+      // The sink dumps its database meanwhile, and keeps the output. The stage itself reports any error.
+      std::future<Result<json::value>> dumped;
+      if (const json::value* const is_new = arguments.if_contains("is_new");
+          is_new != nullptr && *is_new == false && !arguments.contains("next"))
+        dumped = std::async(std::launch::async, request_.act, /*on_sink=*/true, "move", json::object{{"stage", "dump"}});
       SLUICE_TRY(json::value relayed, request_.act(/*on_sink=*/false, "move", arguments));
+      if (dumped.valid()) dumped.wait();
       arguments["sluice_relayed"] = std::move(relayed);
       return request_.act(/*on_sink=*/true, "move", arguments);
     };
@@ -53,6 +62,12 @@ class CopiedDatabase final : public DatabaseMove {
   Result<MoveResult> create_tables(const json::array& tables) override {
     SLUICE_TRY(Move move, Move::open(ends_, copied_tables(tables), options_));
     SLUICE_CHECK(move.create_tables());
+    return result_of(move.report(), /*is_compared=*/false);
+  }
+
+  Result<MoveResult> build_indexes() override {
+    SLUICE_TRY(Move move, Move::open(ends_, {}, options_));
+    if (move.is_dumped()) SLUICE_CHECK(move.build_indexes());
     return result_of(move.report(), /*is_compared=*/false);
   }
 
@@ -91,19 +106,27 @@ class CopiedDatabase final : public DatabaseMove {
     if (!is_sql) return MoveResult();
     Cutover cutover(console_, mirror, ends_, {.move = options_, .is_copy = true});
     SLUICE_CHECK(cutover.prepare());
-    return result_of(cutover.report(), /*is_compared=*/false);
+    MoveResult result = result_of(cutover.report(), /*is_compared=*/false);
+    result.writes = cutover.writes();
+    return result;
   }
 
-  Result<MoveResult> finish(const Remote& job, const std::stop_token& stop, bool is_compared) override {
+  Result<MoveResult> finish(const Remote& job, const std::stop_token& stop, bool is_compared, const json::value& writes,
+                            const DeferredRows& deferred) override {
     SLUICE_TRY(const RemoteMirror mirror, open_mirror(job, stop));
     SLUICE_TRY(const bool is_sql, carries_schema(mirror));
     if (!is_sql) return verify(mirror);
     MoveOptions options = options_;
     options.is_prepared = is_compared;
-    Cutover cutover(console_, mirror, ends_, {.move = options, .skip_verify = is_compared, .is_copy = true});
+    Cutover cutover(console_, mirror, ends_,
+                    {.move = options, .skip_verify = is_compared, .is_copy = true, .writes = writes, .deferred = deferred});
     SLUICE_CHECK(cutover.switch_over());
     MoveResult result = result_of(cutover.report(), cutover.is_dumped());
     result.json["verification"] = cutover.verification();
+    if (const std::optional<WrittenTables>& written = cutover.written(); written && result.problems.empty()) {
+      result.text.insert(0, written->text());
+      result.json["not_compared_again"] = json::value_from(written->skipped);
+    }
     return result;
   }
 

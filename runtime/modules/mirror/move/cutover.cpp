@@ -77,7 +77,10 @@ Result<void> Cutover::begin(bool resumes_sink) {
     quiet_until_ = std::chrono::steady_clock::now() + kQuietSourceTime;
     SLUICE_TRY(tables_, mirror_.tables());
   }
-  SLUICE_TRY(move_, Move::open(ends_, tables_, options_.move));
+  std::vector<MirroredTable> all = tables_;
+  for (const json::value& table : options_.deferred.tables)
+    all.push_back({.schema = raw_field(table, "schema"), .name = raw_field(table, "name")});
+  SLUICE_TRY(move_, Move::open(ends_, std::move(all), options_.move));
   return {};
 }
 
@@ -116,8 +119,24 @@ Result<void> Cutover::check_source() {
 }
 
 Result<void> Cutover::verify() {
-  if (options_.skip_verify) return check_source();
-  SLUICE_TRY(Verification verification, verify_mirror(console_, mirror_, mirror_.options()));
+  if (!options_.skip_verify) return compare_rows(mirror_);
+  SLUICE_CHECK(check_source());
+  return options_.is_copy && report().problems().empty() ? compare_written_tables() : Result<void>();
+}
+
+Result<void> Cutover::compare_written_tables() {
+  SLUICE_TRY(const SinkPosition position, sink_position());
+  SLUICE_TRY(const json::value now, read_write_counters(ends_, tables_, position.end));
+  const WrittenTables& written = written_.emplace(WrittenTables::between(options_.writes, now, tables_));
+  return written.compared.empty() ? Result<void>() : compare_rows(mirror_.with_tables(written.compared));
+}
+
+Result<std::string> Cutover::find_deferred_writes() const {
+  return options_.deferred.tables.empty() ? Result<std::string>("") : options_.deferred.find_written();
+}
+
+Result<void> Cutover::compare_rows(const RemoteMirror& mirror) {
+  SLUICE_TRY(Verification verification, verify_mirror(console_, mirror, mirror.options()));
   print(verification.summary);
   verification_ = std::move(verification.json);
   if (verification.equal) return {};
@@ -143,9 +162,11 @@ Result<void> Cutover::require_quiet_source() {
   SLUICE_TRY(const SinkPosition now, sink_position());
   if (now.end > start_->end) {
     move_->report().add_problem(
-        fmt::format("the source is still being written: {} events arrived during this command", now.end - start_->end),
-        "Stop the application's writes, and run the command again.");
+        fmt::format("the source is still being written: {} events arrived during this command", now.end - start_->end), kStopWritesHint);
+    return {};
   }
+  SLUICE_TRY(const std::string written, find_deferred_writes());
+  if (!written.empty()) move_->report().add_problem(fmt::format("the source is still being written: {} changed", written), kStopWritesHint);
   return {};
 }
 
@@ -158,6 +179,11 @@ Result<MoveReport> Cutover::examine() {
     return plan();
   }
   SLUICE_CHECK(verify());
+  // The sink is retired only afterwards, so a repeated run never overwrites the application's rows.
+  if (!options_.deferred.tables.empty()) {
+    if (!report().problems().empty()) return MoveReport();
+    SLUICE_CHECK(options_.deferred.copy());
+  }
   SLUICE_TRY(MoveReport planned, plan());
   SLUICE_CHECK(require_quiet_source());
   return planned;
@@ -171,12 +197,14 @@ Result<void> Cutover::find_late_changes() {
   if (now.unapplied > 0) {
     move_->report().add_problem(
         fmt::format("the source was written after the cut-over: the target lacks {} events", now.unapplied),
-        options_.is_copy ? "Find the writer. If nothing has written to the target yet, start over with --follow --fresh --replace."
-                         : "Find the writer, and apply its changes to the target by hand. `sluice consume` shows them.");
+        options_.is_copy ? kStartOverHint : "Find the writer, and apply its changes to the target by hand. `sluice consume` shows them.");
   } else if (start_ && now.end > start_->end) {
     move_->report().add_problem("the source was written during the cut-over: the target has the changes, but its sequences may be behind",
                                 "Find the writer, and run the command again.");
   }
+  SLUICE_TRY(const std::string written, find_deferred_writes());
+  if (!written.empty())
+    move_->report().add_problem(fmt::format("the source was written after the cut-over: {} changed", written), kStartOverHint);
   return {};
 }
 
@@ -212,6 +240,9 @@ Result<void> Cutover::prepare() {
   has_applied_ = true;
   print_new_statements();
   SLUICE_CHECK(mirror_.catch_up(tables_));
+  if (options_.is_copy) {
+    SLUICE_TRY(writes_, read_write_counters(ends_, tables_, start_->end - start_->unapplied));
+  }
   SLUICE_CHECK(verify());
   SLUICE_TRY(const MoveReport planned, plan());
   move_->report().adopt(planned, /*with_statements=*/false);

@@ -6,7 +6,9 @@
 #include <string>
 #include <vector>
 
+#include "runtime/app/commands/copy/database_move.hpp"
 #include "runtime/modules/mirror/move/move.hpp"
+#include "runtime/modules/mirror/move/written_tables.hpp"
 
 namespace sluice::app {
 
@@ -19,6 +21,8 @@ class Cutover {
     MoveOptions move = {};
     bool skip_verify = false;
     bool is_copy = false;  // prints no SQL, gives the advice of `sluice copy`, and resumes a sink that an earlier run has left paused
+    boost::json::value writes = {};  // of a copy's earlier prepare()
+    DeferredRows deferred = {};
   };
 
   // The references outlive the object. Call only one of the next three functions.
@@ -34,6 +38,8 @@ class Cutover {
   // These describe the outcome, if the call has succeeded.
   [[nodiscard]] const MoveReport& report() { return move_->report(); }
   [[nodiscard]] const boost::json::value& verification() const { return verification_; }
+  [[nodiscard]] const boost::json::value& writes() const { return writes_; }
+  [[nodiscard]] const std::optional<WrittenTables>& written() const { return written_; }
   [[nodiscard]] bool is_retired() const { return is_retired_; }
   [[nodiscard]] bool has_applied() const { return has_applied_; }
   [[nodiscard]] bool is_dumped() const { return move_->is_dumped(); }
@@ -52,6 +58,9 @@ class Cutover {
   [[nodiscard]] Result<SinkPosition> sink_position() const;
   [[nodiscard]] Result<void> check_source();
   [[nodiscard]] Result<void> verify();
+  [[nodiscard]] Result<void> compare_rows(const RemoteMirror& mirror);
+  [[nodiscard]] Result<void> compare_written_tables();
+  [[nodiscard]] Result<std::string> find_deferred_writes() const;
   [[nodiscard]] Result<MoveReport> plan();
   // The checks and the plan that precede a switch.
   [[nodiscard]] Result<MoveReport> examine();
@@ -74,6 +83,8 @@ class Cutover {
   std::optional<SinkPosition> start_;  // nothing if an earlier run stopped the sink
   std::chrono::steady_clock::time_point quiet_until_;
   boost::json::value verification_;
+  boost::json::value writes_;
+  std::optional<WrittenTables> written_;
   std::size_t printed_ = 0;
 };
 

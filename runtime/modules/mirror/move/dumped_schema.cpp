@@ -14,15 +14,17 @@ namespace {
 
 class DumpedSchema final : public SchemaCarrier {
  public:
-  explicit DumpedSchema(const MoveEnds& ends) : ends_(ends) {}
+  DumpedSchema(const MoveEnds& ends, int jobs, bool is_new) : ends_(ends), jobs_(jobs), is_new_(is_new) {}
 
   Result<void> run(const MoveStep& step, MoveReport& report) override {
     using enum MoveStep::Stage;
     if (step.stage == kCompare) return compare(report);
-    if (step.stage == kValidate) return call_sink({{"stage", "validate"}, {"apply", step.applies}}, report);
+    if (step.stage == kValidate) return call_sink({{"stage", "validate"}, {"apply", step.applies}, {"jobs", jobs_}}, report);
     const char* const stage = step.stage == kTables ? "tables" : step.stage == kIndexes ? "indexes" : "switch";
     json::object arguments{{"stage", stage},
                            {"apply", step.applies},
+                           {"jobs", jobs_},
+                           {"is_new", is_new_ && step.stage == kSwitch},
                            {"rehearse", step.rehearses},
                            {"analyze", step.analyzes},
                            {"defer_validation", step.defers_validation}};
@@ -75,12 +77,14 @@ class DumpedSchema final : public SchemaCarrier {
   }
 
   const MoveEnds& ends_;
+  const int jobs_;
+  const bool is_new_;
 };
 
 }  // namespace
 
-std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends) {
-  return std::make_unique<DumpedSchema>(ends);
+std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends, int jobs, bool is_new) {
+  return std::make_unique<DumpedSchema>(ends, jobs, is_new);
 }
 
 }  // namespace sluice::app

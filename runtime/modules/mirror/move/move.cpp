@@ -25,7 +25,7 @@ Result<std::string> find_dump_obstacle(const MoveEnds& ends, const MoveOptions& 
 Result<Move> Move::open(const MoveEnds& ends, std::vector<MirroredTable> tables, const MoveOptions& options) {
   Move move(ends);
   if (!options.with_schema) return move;
-  Translation translation{.defers_foreign_keys = options.defer_foreign_keys, .is_decided = options.is_prepared};
+  Translation translation{.defers_foreign_keys = options.defer_foreign_keys, .is_decided = options.is_prepared, .jobs = options.jobs};
   for (const std::string& text : options.types) {
     SLUICE_TRY(TypeRule rule, TypeRule::parse(text));
     translation.rules.push_back(std::move(rule));
@@ -35,7 +35,8 @@ Result<Move> Move::open(const MoveEnds& ends, std::vector<MirroredTable> tables,
     move.is_dumped_ = obstacle.empty();
     if (!move.is_dumped_) move.report_.add_note("The schema is translated and not compared, so it may lack further objects", obstacle);
   }
-  move.schema_ = move.is_dumped_ ? make_dumped_schema(ends) : make_translated_schema(ends, std::move(tables), std::move(translation));
+  move.schema_ = move.is_dumped_ ? make_dumped_schema(ends, options.jobs, options.is_new)
+                                 : make_translated_schema(ends, std::move(tables), std::move(translation));
   return move;
 }
 
@@ -55,6 +56,7 @@ Result<void> Move::apply(const MoveStep& step) {
 Result<void> Move::call_load_target(const char* step) {
   if (!ends_->into_postgres) return {};
   SLUICE_TRY(const json::value response, ends_->act(mirror::Side::kTarget, "load_target", {{"step", step}}));
+  has_restored_keys_ = value_field(response, "validates") != false;
   for (const json::value& problem : array_field(response, "problems"))
     report_.add_problem(raw_field(problem, "text"), raw_field(problem, "hint"));
   return {};
@@ -75,12 +77,13 @@ Result<MoveReport> Move::plan(bool rehearses) {
   return planned;
 }
 
+// Adding a foreign key locks both tables, so only its validation can run beside another.
 Result<void> Move::switch_over(Switch kind) {
   SLUICE_CHECK(call_load_target("restore"));
   if (schema_)
     return apply({.stage = MoveStep::Stage::kSwitch,
                   .analyzes = kind == Switch::kWhole,
-                  .defers_validation = kind != Switch::kWhole,
+                  .defers_validation = kind != Switch::kWhole || is_dumped_,
                   .repeats = kind == Switch::kRepeated});
   // MySQL moves a table's counter past the rows that it gets.
   if (!ends_->into_postgres) return {};
@@ -90,7 +93,7 @@ Result<void> Move::switch_over(Switch kind) {
 }
 
 Result<void> Move::validate() {
-  SLUICE_CHECK(call_load_target("validate"));
+  if (has_restored_keys_) SLUICE_CHECK(call_load_target("validate"));
   return apply({.stage = MoveStep::Stage::kValidate});
 }
 

@@ -16,6 +16,8 @@ struct MoveOptions {
   bool is_prepared = false;    // an earlier run has chosen the types, built the indexes and rehearsed the switch
   bool requires_dump = false;  // PostgreSQL databases fail instead of being translated if pg_dump cannot run
   bool is_probed = false;      // an earlier move has found that it can run
+  bool is_new = false;         // the target has only what create_tables() and the sink have just created
+  int jobs = 4;                // connections that build indexes and validate keys
 };
 
 // The order of a move's steps, for `sluice copy` and `sluice mirror cutover`. It knows nothing of the rows. A step can be repeated, and
@@ -23,7 +25,7 @@ struct MoveOptions {
 class Move {
  public:
   enum class Switch : std::uint8_t {
-    kWhole,     // does all the work
+    kWhole,     // for a target that nobody waits for
     kDowntime,  // leaves to validate() what reads rows but allows writes
     kRepeated,  // the same after an earlier switch
   };
@@ -51,6 +53,7 @@ class Move {
   const MoveEnds* ends_;
   std::unique_ptr<SchemaCarrier> schema_;  // null without `with_schema`
   bool is_dumped_ = false;
+  bool has_restored_keys_ = true;  // false if the sink is known to have none to validate
   MoveReport report_;
 };
 

@@ -108,6 +108,10 @@ std::string MoveReport::notes_text() const {
   for (const auto& [reason, tables] : by_reason) {
     text += fmt::format("  {}:\n", reason);
     for (const auto& [table, objects] : tables) {
+      if (objects.size() > 1 && std::ranges::all_of(objects, [](const std::string& object) { return object.starts_with("OWNER of "); })) {
+        text += fmt::format("    the owner of {} objects, which the target's user owns instead\n", objects.size());
+        continue;
+      }
       const bool is_long = std::ranges::any_of(objects, [](const std::string& object) { return object.contains('`'); });
       text += fmt::format("    {}{}{}\n", table, table.empty() ? "" : ": ", fmt::join(objects, is_long && table.empty() ? "\n    " : ", "));
     }

@@ -41,10 +41,11 @@ struct Translation {
   std::vector<TypeRule> rules = {};
   bool defers_foreign_keys = false;
   bool is_decided = false;  // the sink converts only the columns that the rules name
+  int jobs = 1;
 };
 
 // `ends` outlives the results.
-[[nodiscard]] std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends);
+[[nodiscard]] std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends, int jobs, bool is_new);
 [[nodiscard]] std::unique_ptr<SchemaCarrier> make_translated_schema(const MoveEnds& ends, std::vector<MirroredTable> tables,
                                                                     Translation translation);
 

@@ -62,6 +62,7 @@ class TranslatedSchema final : public SchemaCarrier {
     for (const TableSchema* schema : batch) tables.push_back(schema->arguments());
     const bool is_live = step.stage == MoveStep::Stage::kIndexes;
     json::object arguments{{"stage", stage}, {"apply", step.applies}, {"live", is_live}, {"defer_validation", step.defers_validation}};
+    arguments["jobs"] = translation_.jobs;
     arguments["tables"] = std::move(tables);
     SLUICE_TRY(const json::value response, ends_.act(mirror::Side::kTarget, "cutover", arguments));
     const json::array& results = array_field(response, "tables");

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/child_copy.hpp"
+
+#include <fcntl.h>
+#include <sys/wait.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <csignal>
+
+#include <fmt/format.h>
+
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/files.hpp"
+#include "runtime/plugin/child_process.hpp"
+
+namespace sluice::app {
+namespace {
+
+// The copy of a killed parent may still write to the earlier file.
+plugin::Fd create_child_output(const std::filesystem::path& file) {
+  std::error_code ignored;
+  std::filesystem::remove(file, ignored);
+  return plugin::Fd(::open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+}
+
+// Leaves the child to be reaped, so that its id stays valid for the signal.
+void await_child_copy(pid_t child, const std::stop_token& stop) {
+  const std::stop_callback interrupt(stop, [child] { ::kill(child, SIGTERM); });
+  siginfo_t exit{};
+  while (::waitid(P_PID, static_cast<id_t>(child), &exit, WEXITED | WNOWAIT) < 0 && errno == EINTR) {
+  }
+}
+
+Error child_copy_error(std::string_view errors, const siginfo_t& exit) {
+  const std::string_view last = errors.substr(std::min(errors.rfind(R"({"error":)"), errors.size()));
+  boost::system::error_code invalid;
+  const boost::json::value report = boost::json::parse(last.substr(0, last.find('\n')), invalid);
+  if (invalid) return {CopyErrc::kFailed, fmt::format("the copy {}; {}", plugin::how_it_ended(exit), plugin::last_words(errors))};
+  Error error(CopyErrc::kFailed, text_field(value_field(report, "error"), "message"));
+  error.with("hint", text_field(value_field(report, "error"), "hint"));
+  return error;
+}
+
+}  // namespace
+
+Result<boost::json::value> run_child_copy(std::vector<std::string> arguments, const std::filesystem::path& directory,
+                                          const std::stop_token& stop) {
+  SLUICE_TRY(const std::filesystem::path program, files::own_program());
+  arguments.insert(arguments.begin(), {program.string(), "copy", "--json"});
+  const plugin::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  const plugin::Fd output = create_child_output(directory / "child.out");
+  const plugin::Fd errors = create_child_output(directory / "child.err");
+  if (!output.is_open() || !errors.is_open()) return fail(errno_error(errno, "cannot create a file in " + directory.string()));
+  SLUICE_TRY(const pid_t child, plugin::start_child(std::move(arguments), std::array{input.get(), output.get(), errors.get()}));
+  await_child_copy(child, stop);
+  const siginfo_t exit = plugin::end_child(child);
+  boost::system::error_code invalid;
+  boost::json::value result = boost::json::parse(files::read(directory / "child.out").value_or(""), invalid);
+  if (exit.si_code == CLD_EXITED && exit.si_status == 0 && !invalid) return result;
+  return fail(child_copy_error(files::read(directory / "child.err").value_or(""), exit));
+}
+
+}  // namespace sluice::app

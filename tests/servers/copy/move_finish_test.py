@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `sluice copy --finish` copies, and whether its last message is true."""
+import re
+
+from tests.servers.copy.move_case import NEW, OLD, MoveCase
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
+
+KEYED = "CREATE TABLE t (id serial PRIMARY KEY, v text); INSERT INTO t (v) VALUES ('a'), ('b');"
+ROOMS = "CREATE TABLE rooms (name text NOT NULL, n serial); CREATE UNIQUE INDEX by_name ON rooms (name); INSERT INTO rooms VALUES ('a');"
+UNFOLLOWED = ROOMS + """CREATE TABLE members (id int PRIMARY KEY, room text REFERENCES rooms (name)); INSERT INTO members VALUES (1, 'a');
+    CREATE UNLOGGED TABLE locks (id int PRIMARY KEY, mode int); CREATE UNLOGGED TABLE modes (id int PRIMARY KEY, lock int REFERENCES locks);
+    INSERT INTO locks VALUES (1, 1); INSERT INTO modes VALUES (1, 1); ALTER TABLE locks ADD FOREIGN KEY (mode) REFERENCES modes;
+    CREATE TABLE "Odd, *${x}" (v int); INSERT INTO "Odd, *${x}" VALUES (1), (1);
+    CREATE TABLE heir (PRIMARY KEY (v)) INHERITS ("Odd, *${x}"); INSERT INTO heir VALUES (2);
+    CREATE TABLE hits (day int) PARTITION BY LIST (day); CREATE TABLE all_hits PARTITION OF hits DEFAULT; INSERT INTO hits VALUES (1);
+    CREATE MATERIALIZED VIEW totals AS SELECT count(*) FROM rooms, members;"""
+
+
+class Finish(MoveCase):
+    def ready(self, schema, *options):
+        self.old(schema)
+        self.stop(self.follow(OLD, "--with-schema", *options))
+        self.assertNotRegex(self.printed, "warning|error")
+
+    def failure(self):
+        return "".join(self.finish(self.start(OLD, NEW, "--finish"), code=1))
+
+    def test_tables_that_cannot_be_followed_are_copied(self):
+        self.ready(UNFOLLOWED)
+        self.assertIn("--finish will copy 5 tables of ", self.printed)
+        with self.writing("UPDATE rooms SET n = nextval('rooms_n_seq')"):
+            self.assertIn("still being written: public.rooms", self.failure())
+        self.old("""INSERT INTO rooms VALUES ('b'); INSERT INTO members VALUES (2, 'b'); DELETE FROM hits; REFRESH MATERIALIZED VIEW totals;
+            CREATE UNLOGGED TABLE late (id serial); INSERT INTO late VALUES (DEFAULT)""")
+        result = self.finish_copy()
+        self.assertEqual((len(result["copied_at_finish"]), result["not_carried_over"], result["warnings"]), (6, [], []))
+        self.assert_moved("TABLE totals; INSERT INTO rooms VALUES ('c') RETURNING n")
+
+    def test_the_printed_script_lets_them_be_followed(self):
+        self.old(UNFOLLOWED)
+        process = self.follow(OLD, "--with-schema")
+        self.assertIn("public.rooms REPLICA IDENTITY USING INDEX by_name;", self.printed)
+        self.old("\n".join(re.findall("ALTER TABLE .*", self.printed)))
+        wait_for(lambda: self.new("SELECT count(*) FROM rooms") == "1", "the snapshot", seconds=120)
+        self.old("UPDATE rooms SET n = 0")
+        self.stop(process)
+        result = self.finish_copy()
+        self.assertEqual((result["copied_at_finish"], result["not_carried_over"]), (["public.locks", "public.modes"], []))
+        self.assert_moved("TABLE totals")
+
+    def test_a_database_without_keys_moves_and_foreign_rows_need_replace(self):
+        self.ready(ROOMS)
+        self.new("INSERT INTO rooms VALUES ('trial', 0)")
+        self.assertIn("Add --replace", self.failure())
+        self.copy(OLD, NEW, "--finish", "--replace")
+        self.assert_moved()
+
+    def test_migrated_columns_of_an_unfollowed_table_arrive(self):
+        self.ready(KEYED + "CREATE TABLE log (price numeric(4, 1), gone int NOT NULL, old text NOT NULL, n int NOT NULL CHECK (n > 0), code int)")
+        self.old("""ALTER TABLE log ALTER price TYPE numeric(8, 3), DROP gone, ADD extra int DEFAULT 1 CHECK (extra > 0), ALTER n DROP NOT NULL,
+            ALTER code TYPE text; ALTER TABLE log RENAME old TO new; INSERT INTO log VALUES (1.234, 'a', NULL, '007')""")
+        self.assertEqual(self.finish_copy()["not_carried_over"], [])
+        self.assert_moved()
+
+    def test_excluded_columns_stay_out(self):
+        options = ("--source-option", 'exclude_columns=["t.v", "rooms.n"]')
+        self.ready(KEYED + ROOMS, *options)
+        self.finish(self.start(OLD, NEW, "--finish", *options))
+        self.assertEqual(self.new("TABLE t ORDER BY 1; TABLE rooms; SELECT to_regclass('by_name')"), "1\n2\na\nby_name")
+
+    def test_another_writer_at_the_target_is_found(self):
+        self.ready(KEYED)
+        self.old("UPDATE t SET v = 'c' WHERE id = 1")
+        self.new("UPDATE t SET v = 'trial' WHERE id = 2")
+        self.assertIn("not known to equal the source", self.failure())
+        self.new("UPDATE t SET v = 'b' WHERE id = 2")
+        self.assertIn("found equal again: 1 table.", self.finish(self.start(OLD, NEW, "--finish"))[0])
+        self.assert_moved()
+
+
+if __name__ == "__main__":
+    main()
