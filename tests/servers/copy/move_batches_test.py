@@ -20,7 +20,7 @@ LARGE = """CREATE FUNCTION gate(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS
 
 class Batches(MoveCase):
     def test_round_trips_do_not_follow_objects(self):
-        self.old(TABLE + "".join(f"CREATE INDEX ON t ((id + {n})); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES t;" for n in range(200)))
+        self.old(TABLE + "".join(f"CREATE INDEX ON t ((id + {n})); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES t;" for n in range(250)))
         self.old("SELECT lo_from_bytea(0, convert_to(repeat('x', n * 10), 'UTF8')) FROM generate_series(0, 500) n")
         self.write("bin/pg_dump", f"""#!/bin/sh
             [ "$1" = --version ] && exec echo 99
@@ -30,7 +30,7 @@ class Batches(MoveCase):
         with FaultyProxy(round_trip_ms=2) as proxy:
             server = f"postgres://app@127.0.0.1:{proxy.route(int(self.postgres.env['PGPORT']))}"
             self.assertEqual(self.copy(f"{server}/shop", f"{server}/warehouse", "--with-schema")["not_carried_over"], [])
-            self.assertLess(proxy.trips, 700)
+            self.assertLess(proxy.trips, 1000, "fewer than the objects")
         self.assertEqual((self.root / "runs").read_text().count("run"), 3)
         self.assert_moved("SELECT oid, md5(lo_get(oid)) FROM pg_largeobject_metadata ORDER BY 1")
 

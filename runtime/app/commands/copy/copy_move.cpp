@@ -143,7 +143,7 @@ Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token&
   if (!deferred_at_start_.are_all()) SLUICE_CHECK(note("compared", json::string(format_rfc3339(system_clock().wall()))));
   if (!console_.json()) console_.print(std::exchange(result_.text, {}));
   std::ignore = flush_output();
-  if (!deferred.tables().empty()) console_.warn(deferred.notice());
+  for (const std::string& line : deferred.notice()) console_.warn(line);
   console_.warn("Ready to finish. Stop the application's writes and this copy, then run the same command with --finish.");
   return {};
 }

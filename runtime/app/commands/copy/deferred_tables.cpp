@@ -11,7 +11,6 @@
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
-#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 namespace json = boost::json;
@@ -28,21 +27,21 @@ bool DeferredTables::are_all() const {
   return !tables().empty() && number_or_zero(listing_, "followed") == 0;
 }
 
-std::string DeferredTables::notice() const {
-  if (tables().empty()) return "";
+std::vector<std::string> DeferredTables::notice() const {
+  if (tables().empty()) return {};
   std::uint64_t total = 0;
   std::multimap<std::uint64_t, std::string, std::greater<>> cures;
   for (const json::value& table : tables()) {
     const std::uint64_t bytes = number_or_zero(table, "bytes");
     total += bytes;
-    if (bytes > 0 && value_field(table, "cure") != "") cures.emplace(bytes, clean_text(table.at("cure").as_string(), SIZE_MAX / 2));
+    if (bytes > 0 && value_field(table, "cure") != "") cures.emplace(bytes, std::string(table.at("cure").as_string()));
   }
-  std::string text =
+  std::vector lines{
       fmt::format("--finish will copy {} of {} in all. A table cannot be followed if it is UNLOGGED or has no replica identity.",
-                  counted_noun(tables().size(), "table"), format_bytes(total));
-  if (!cures.empty()) text += "\nFor a shorter downtime, you can run any of these statements at the source while this copy runs:";
-  for (const auto& [bytes, cure] : cures) text += fmt::format("\n  {} -- {}", cure, format_bytes(bytes));
-  return text;
+                  counted_noun(tables().size(), "table"), format_bytes(total))};
+  if (!cures.empty()) lines.emplace_back("For a shorter downtime, you can run any of these statements at the source while this copy runs:");
+  for (const auto& [bytes, cure] : cures) lines.push_back(fmt::format("  {} -- {}", cure, format_bytes(bytes)));
+  return lines;
 }
 
 json::object DeferredTables::by_label(const char* member) const {

@@ -21,8 +21,8 @@ class DeferredTables {
   // Each has `schema` and `name`.
   [[nodiscard]] const boost::json::array& tables() const;
   [[nodiscard]] bool are_all() const;
-  // Gives their size, and a script that lets the move follow them.
-  [[nodiscard]] std::string notice() const;
+  // The lines that give their size, and a script that lets the move follow them.
+  [[nodiscard]] std::vector<std::string> notice() const;
   // One member of each table, by label. `version` changes with every write, and `shape` with a migration that affects which rows fit.
   [[nodiscard]] boost::json::object by_label(const char* member) const;
   // Those that had another shape.
