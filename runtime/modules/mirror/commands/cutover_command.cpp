@@ -46,7 +46,8 @@ Result<ExitCode> mirror_cutover(const Console& console, const ServerOptions& ser
   }
   SLUICE_TRY(MoveEnds ends, ends_in_daemon(mirror));
   Cutover cutover(console, mirror, std::move(ends),
-                  {.move = {.types = chosen.types, .defer_foreign_keys = chosen.defer_foreign_keys}, .skip_verify = chosen.skip_verify});
+                  {.move = {.types = chosen.types, .defer_foreign_keys = chosen.defer_foreign_keys, .jobs = options.jobs},
+                   .skip_verify = chosen.skip_verify});
   SLUICE_CHECK(chosen.confirmed ? cutover.switch_over() : chosen.prepares ? cutover.prepare() : cutover.rehearse());
   const MoveReport& report = cutover.report();
   console.print_result(boost::json::object{{"source", options.source},

@@ -132,8 +132,9 @@ class CopiedDatabase final : public DatabaseMove {
 
  private:
   [[nodiscard]] Result<RemoteMirror> open_mirror(const Remote& job, const std::stop_token& stop) const {
-    return RemoteMirror::open(job, {.source = "source", .sink = request_.sink, .tables = {}, .timeout_seconds = kCopyMirrorTimeoutSeconds},
-                              stop);
+    return RemoteMirror::open(
+        job, {.source = "source", .sink = request_.sink, .tables = {}, .timeout_seconds = kCopyMirrorTimeoutSeconds, .jobs = request_.jobs},
+        stop);
   }
 
   // Ends a copy whose destination has no cut-over.
