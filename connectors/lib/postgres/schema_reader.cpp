@@ -242,12 +242,11 @@ std::string describe_schema(Connection& sql, const ActionRequest& request, const
   const JsonValue arguments = document.parse(request.arguments);
   std::vector<SchemaRequest> requests;
   std::vector<std::set<std::string>> columns;
-  static_cast<void>(cutover::respond_to_tables(arguments, [&](JsonValue item) {
+  cutover::for_each_table(arguments, [&](JsonValue item) {
     const cutover::TableName name{compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")};
     requests.push_back({name, item["with_database"].as_bool().value_or(false)});
     columns.push_back(captured(name));
-    return std::string();
-  }));
+  });
   // The server then qualifies every function and type that is not its own.
   sql.query(session_setup(Workload::kAction, PQserverVersion(sql.get())) + "SET search_path = pg_catalog");
   std::vector<cutover::Table> tables = read_schemas(sql, requests);
