@@ -25,6 +25,14 @@ std::string_view database_columns_in(const HeadersView& headers) {
   return columns.empty() ? described_in(headers, cdc::kConnectColumnsHeader) : columns;
 }
 
+// Tests in one pass for every header that SchemaCarrier reads. Most records have none of them.
+bool has_table_header(const HeadersView& headers) {
+  return std::ranges::any_of(headers, [](const HeaderView& header) {
+    return header.name == cdc::kTableSchemaHeader || header.name == cdc::kColumnsHeader || header.name == cdc::kConnectColumnsHeader ||
+           header.name == cdc::kTypesHeader || header.name == cdc::kTableHeader;
+  });
+}
+
 // An invalid header describes nothing.
 TableSchema parse_carried_schema(std::string_view text, bool is_from_database) {
   if (!is_from_database) {
@@ -111,6 +119,7 @@ void SchemaCarrier::describe_known_fields() {
 SchemaCarrier::Input SchemaCarrier::read(const Event& event, std::string_view decoded_types, Arena& arena) const {
   Input input{.decoded_types = decoded_types};
   const Value* const added = event.loaded_metadata.find("headers");
+  if (added == nullptr && !has_table_header(event.source->headers)) return input;
   const auto has = [&](std::string_view name) {
     return event.source->headers.find(name) || (added != nullptr && added->find(name) != nullptr);
   };
@@ -206,17 +215,23 @@ Result<std::string_view> SchemaCarrier::mirrored_columns(const HeadersView& head
 }
 
 Result<void> SchemaCarrier::describe(const Input& input, const Event& event, RecordView& output, Arena& arena) {
-  if (output.headers.encoded().empty() && input.decoded_types.empty() && known_fields_text_.empty()) return {};
-  const std::string_view text = with_known_fields(description(input, event, output.headers, arena), event, output.headers);
-  SLUICE_TRY(const std::string_view columns, mirrored_columns(output.headers));
-  if (columns.empty() && text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
-  Headers headers;
+  std::string_view text;
+  std::string_view columns;
+  if (!input.decoded_types.empty() || has_table_header(output.headers)) {
+    text = with_known_fields(description(input, event, output.headers, arena), event, output.headers);
+    SLUICE_TRY(columns, mirrored_columns(output.headers));
+    if (columns.empty() && text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
+  } else {
+    text = with_known_fields({}, event, {});
+    if (text.empty()) return {};
+  }
+  headers_.clear();
   for (HeaderView header : output.headers) {
     if (header.name == cdc::kColumnsHeader && !columns.empty()) header.value = as_bytes(columns);
-    if (header.name != cdc::kTableSchemaHeader) SLUICE_CHECK(headers.add(header));
+    if (header.name != cdc::kTableSchemaHeader) SLUICE_CHECK(headers_.add(header));
   }
-  if (!text.empty()) SLUICE_CHECK(headers.add(cdc::kTableSchemaHeader, as_bytes(text)));
-  output.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(headers.view().encoded()))));
+  if (!text.empty()) SLUICE_CHECK(headers_.add(cdc::kTableSchemaHeader, as_bytes(text)));
+  output.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(headers_.view().encoded()))));
   return {};
 }
 

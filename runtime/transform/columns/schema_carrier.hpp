@@ -55,6 +55,7 @@ class SchemaCarrier {
   std::map<std::string, std::string, std::less<>> mirrored_;
   std::size_t mirrored_bytes_ = 0;
   std::string key_;
+  Headers headers_;  // of one call of describe()
   TableSchema known_fields_;
   std::string known_fields_text_;  // empty if there are none
   std::map<std::string, std::string, std::less<>> completed_;
