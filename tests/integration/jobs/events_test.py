@@ -177,6 +177,7 @@ class Events(unittest.TestCase):
         cases = [("application/json", '[{"a": 1},\n 2]', [{"a": 1}, {"value": 2}]), ("application/json", "[]", []),
                  ("text/plain", '{"a":3}\r\n{"a":4}', [{"a": 3}, {"a": 4}]), (FORM, '{\n"a":"b=c"}', [{"a": "b=c"}]),
                  (FORM, "a=x+%22%C3%BC&b=1&b=%2", [{"a": 'x "ü', "b": ["1", "%2"]}]), (FORM, "a=%FF", [{"message": "a=%FF"}]),
+                 ("application/x-ndjson", r'{"a":"\"}{"}{"a":{}}', [{"a": '"}{'}, {"a": {}}]), (FORM, '{\n"a":5\n}\n{"a":6}', [{"a": 5}, {"a": 6}]),
                  (FORM, "[warn] x=1", [{"message": "[warn] x=1"}]), ("text/plain", "", [{"message": ""}])]
         port = reserve_port()
         self.job("hooks", job_section("source", "webhook_source", port=port, keep_query=["app"], queue_records=3),

@@ -18,6 +18,7 @@
 #include <sluice/utf8.hpp>
 
 #include "form.hpp"
+#include "joined_objects.hpp"
 
 namespace sluice::webhook_source {
 namespace {
@@ -103,12 +104,24 @@ std::variant<DecodedBody, HttpAnswer> split_by_content(const WebhookConfig& conf
   return decoded;
 }
 
+// Splits a body further that has become a single record.
+std::variant<DecodedBody, HttpAnswer> split_objects(const WebhookConfig& config, std::variant<DecodedBody, HttpAnswer> result) {
+  auto* const decoded = std::get_if<DecodedBody>(&result);
+  if (decoded == nullptr || decoded->payloads.size() != 1) return result;
+  const auto objects = split_joined_objects(decoded->payloads.front());
+  if (objects.size() > config.queue_records)
+    return HttpAnswer{413, fmt::format("the body has more objects than queue_records ({})", config.queue_records)};
+  if (!objects.empty()) decoded->payloads = std::vector<std::string>(objects.begin(), objects.end());
+  return result;
+}
+
 std::variant<DecodedBody, HttpAnswer> split_body(const WebhookConfig& config, const MediaType& type, std::string_view body) {
   const std::string encoding = config.encoding == "auto" ? detect_body_encoding(type.charset, body) : config.encoding;
-  if (config.mode == Mode::kNdjson || (config.mode == Mode::kAuto && type.is_lines)) return split_lines(config, body, encoding);
+  if (config.mode == Mode::kNdjson) return split_lines(config, body, encoding);
+  if (config.mode == Mode::kAuto && type.is_lines) return split_objects(config, split_lines(config, body, encoding));
   const bool converts = config.encoding == "auto" ? type.is_text : config.encoding != "binary";
   std::string text = converts ? decode_text(body, encoding) : std::string(body);
-  if (config.mode == Mode::kAuto) return split_by_content(config, type, std::move(text));
+  if (config.mode == Mode::kAuto) return split_objects(config, split_by_content(config, type, std::move(text)));
   DecodedBody decoded{.declared_json = type.is_json};
   decoded.payloads.push_back(std::move(text));
   return decoded;
