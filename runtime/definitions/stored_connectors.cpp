@@ -7,6 +7,7 @@
 
 #include "runtime/base/logging.hpp"
 #include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/known_plugins.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
@@ -76,6 +77,8 @@ Result<config::ConnectorConfig> StoredConnectors::load(const std::string& key, c
   const std::string name = fmt::format("{}{} v{}", config::kStoredOrigin, key, active.number);
   SLUICE_TRY(Document document, require_document(boost::json::value(active.toml), name));
   if (amend_stored_definition != nullptr) amend_stored_definition(connector.entry.note, document.values);
+  if (const std::string& job = connector.entry.job; !job.empty() && key.starts_with(job + "_"))
+    document.positions.origin.job_table = config::table_of_end(key.substr(job.size() + 1), document.text("type"));
   auto reading = config::read_definition(document.tree(), daemon, schemas, config::ReadFor::kRunning);
   if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
   logging::add_secrets(reading.config->secrets);

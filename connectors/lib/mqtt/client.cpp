@@ -316,7 +316,7 @@ void Client::check(int status) const {
 
 void Client::fail(const std::string& reason) const {
   throw ConnectorError("net.unavailable", "the connection to " + address_.to_string() + " failed: " + reason,
-                       {.hint = "check the broker, `address` and the `tls` settings, and that no other client uses the same client_id"});
+                       {.hint = "check the broker, its address and the `tls` settings, and that no other client uses the same client_id"});
 }
 
 }  // namespace sluice::mqtt

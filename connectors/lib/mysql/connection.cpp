@@ -62,7 +62,7 @@ std::string login_hint(const ConnectionConfig& settings, unsigned code) {
   if (code == kSecureTransportRequired) return "The TLS handshake has failed. `tls.mode = \"required\"` shows its error.";
   if (code != CR_SSL_CONNECTION_ERROR || !settings.tls.enabled) return "";
   if (!settings.tls.verify_hostname) return "Check that `tls.ca_file` has signed the server's certificate.";
-  return std::string("The server's certificate must be signed by `tls.ca_file`, and name `host`. ") + kGenerated;
+  return std::string("The server's certificate must be signed by `tls.ca_file`, and name the host. ") + kGenerated;
 }
 
 const char* identity_expression(const Connection& connection) {

@@ -28,7 +28,7 @@ std::string_view trim(std::string_view text) {
 
 [[noreturn]] void fail_protocol() {
   throw ConnectorError("nats.failed", "the server's response is not valid NATS protocol",
-                       {.hint = "check that address names the client port"});
+                       {.hint = "check that the address names the client port"});
 }
 
 std::uint64_t take_last_size(std::string_view& line) {

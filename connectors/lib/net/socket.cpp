@@ -139,7 +139,7 @@ bool Socket::wait_to_retry(std::uint64_t deadline_ns) {
 
 void Socket::fail(const std::string& reason) const {
   throw ConnectorError("net.unavailable", "the connection to " + address_.to_string() + " failed: " + reason,
-                       {.hint = "check that the server is running, and that `address` and the `tls` settings match its listener"});
+                       {.hint = "check that the server is running, and that the address and the `tls` settings match its listener"});
 }
 
 void Socket::fail_tls(const std::string& action) const {

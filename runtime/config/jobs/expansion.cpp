@@ -27,11 +27,6 @@ WantedPlugin plugin_of_end(const Tree& end, const DaemonConfig& daemon) {
   return {plugin_relative_to(end.origin.file, string_at(end, "plugin")), is_pinned_here ? pin : ""};
 }
 
-std::string table_of_end(const JobFile::End& end, ConnectorType type) {
-  const std::string role = type == ConnectorType::kSink ? "sink" : "source";
-  return end.name == role ? role : fmt::format("{}s.{}", role, end.name);
-}
-
 // Sorts the flat keys of an end into a connector document. A key that the plugin declares is the plugin's; the table `connector` reaches
 // the daemon's setting of the same name.
 Tree end_as_connector(const Tree& end, const PluginConnector& plugin, std::vector<Finding>& findings) {
@@ -145,7 +140,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     if (!plugin) continue;
     Tree& document = out.connectors.emplace_back(end_as_connector(end.table, *plugin, findings));
     if (is_source) append_steps(document, {}, job.transforms);
-    document.origin.job_table = table_of_end(end, plugin->type);
+    document.origin.job_table = table_of_end(end.name, plugin->type == ConnectorType::kSink ? "sink" : "source");
     auto member = member_of_job(job, end, *plugin, document, spec.source.connector.id);
     if (member) {
       (is_source ? spec.source : spec.sinks.emplace_back()) = *std::move(member);

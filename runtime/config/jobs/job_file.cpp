@@ -82,6 +82,10 @@ void report_unknown_job_keys(const Tree& document, std::vector<Finding>& finding
 
 }  // namespace
 
+std::string table_of_end(const std::string& name, const std::string& role) {
+  return name == role ? role : fmt::format("{}s.{}", role, name);
+}
+
 bool is_job_file(const Tree& document) {
   const auto has = [&](std::string_view key) { return document.find(key) != nullptr; };
   return (has("source") || has("sources") || has("sink") || has("sinks")) && !has("plugin");

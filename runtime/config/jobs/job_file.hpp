@@ -32,6 +32,9 @@ struct JobFile {
   [[nodiscard]] std::string key_of(const End& end) const { return name + "_" + end.name; }
 };
 
+// The table of an end in a job file, such as "sinks.archive". `role` is "source" or "sink".
+[[nodiscard]] std::string table_of_end(const std::string& name, const std::string& role);
+
 // Tells a job file from a connector file and from sluice.toml.
 [[nodiscard]] bool is_job_file(const Tree& document);
 // `name`, or else the file's stem as a connector key. Empty if that is not a valid name.

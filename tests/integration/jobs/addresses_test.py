@@ -116,6 +116,14 @@ class Addresses(unittest.TestCase):
                 self.assertNotIn("sesame", said)
         self.assertNotIn("sesame", str(self.daemon.post("jobs", job=job("postgres_sink", url=f"postgres://{LOGIN}{self.closed}/db"))))
 
+    def test_a_later_error_of_a_stored_job_names_its_table(self):
+        self.daemon.start(wrapper=["env", "SLUICE__DEFINITIONS__ALLOW_AMBIENT_CREDENTIALS=true"])
+        self.daemon.post("jobs", job=job("postgres_sink", "sinks.archive", url=f"postgres://ann@{self.closed}/db"))
+        self.daemon.stop()
+        self.daemon.start()
+        wait_for(lambda: "allow_ambient_credentials" in self.daemon.log_path.read_text(), "the refusal")
+        self.assertRegex(self.daemon.log_path.read_text(), "`sinks.archive`: .*allow_ambient_credentials")
+
     def test_the_schema_has_the_url(self):
         url = self.daemon.run_json("plugin", "inspect", "mysql_sink")["connectors"][0]["config_schema"]["properties"]["url"]
         self.assertTrue(url["writeOnly"])

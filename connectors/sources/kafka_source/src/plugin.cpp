@@ -12,7 +12,7 @@ constexpr sluice::Code kKafkaSourceCodes[] = {
     {"kafka.records_skipped", sluice::CodeKind::kRetry,
      "The source skipped records that Kafka deleted or replaced. Run `sluice connector acknowledge`."},
     {"kafka.state", sluice::CodeKind::kGiveUp,
-     "The stored offsets are unreadable or belong to another Kafka cluster. Check `brokers` or run `sluice state reset`."},
+     "The stored offsets are unreadable or belong to another Kafka cluster. Check the address or run `sluice state reset`."},
     {"kafka.unreadable", sluice::CodeKind::kRetry,
      "A Kafka topic denies reading, or a partition has a corrupt batch. The others continue."},
     {"kafka.unverified", sluice::CodeKind::kRetry,

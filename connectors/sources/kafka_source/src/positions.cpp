@@ -103,7 +103,7 @@ Position& Positions::at(std::string_view topic, std::int32_t partition) {
 void Positions::bind_cluster(const std::string& cluster_id) {
   if (!cluster_id_.empty() && cluster_id_ != cluster_id) {
     throw FatalError("kafka.state", "the stored offsets belong to Kafka cluster " + cluster_id_ + ", but the brokers are in " + cluster_id,
-                     {.hint = "correct `brokers`, or run `sluice state reset KEY` to read this cluster"});
+                     {.hint = "correct the address, or run `sluice state reset KEY` to read this cluster"});
   }
   cluster_id_ = cluster_id;
 }

@@ -20,14 +20,14 @@ constexpr std::string_view kDiscardedStateClaim = "claim of a discarded state";
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
 }
 
-[[noreturn]] void throw_slot_lost(const std::string& slot, std::string_view reason, std::string_view check = "Check `connection`.") {
+[[noreturn]] void throw_slot_lost(const std::string& slot, std::string_view reason, std::string_view check = "Check the address.") {
   throw FatalError("postgres.slot_lost", fmt::format("replication slot {} {}, so changes may be missing", slot, reason),
                    {.hint = fmt::format("{} To start over with a new snapshot, set `slot` to a new name.", check)});
 }
 
 [[noreturn]] void throw_wrong_standby(std::string_view reason) {
   throw_server_setup(fmt::format("the server is a standby that {}", reason),
-                     "The connector retries. With several hosts, add target_session_attrs=read-write to `connection`.");
+                     "The connector retries. With several hosts, add target_session_attrs=read-write to the address.");
 }
 
 }  // namespace

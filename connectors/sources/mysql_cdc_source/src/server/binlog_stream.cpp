@@ -103,7 +103,7 @@ void check_file_history(Server& server, const Position& position, const std::str
   const Bookmark& last = position.last;
   if (position.offset == 0 && (server_name != server.name() || last.file.empty())) {
     throw ConnectorError("mysql.setup", fmt::format("the position is a GTID set, but gtid_mode is {}", server.variable("gtid_mode")),
-                         {.hint = "Check `host`, or turn GTIDs on. To start over, raise `generation` and remove `start_position`."});
+                         {.hint = "Check the address, or turn GTIDs on. To start over, raise `generation` and remove `start_position`."});
   }
   if (server_name != server.name()) {
     throw_position_lost(fmt::format("the position {}:{} is of server {}, and this is server {}; only GTIDs continue on another server",
@@ -289,7 +289,7 @@ void check_history(Server& server, const Position& position, const std::string& 
 
 void throw_position_lost(const std::string& reason) {
   throw FatalError("mysql.position_lost", reason,
-                   {.hint = "Check `host`. To start over with a new snapshot, raise `generation` and remove `start_position`."});
+                   {.hint = "Check the address. To start over with a new snapshot, raise `generation` and remove `start_position`."});
 }
 
 }  // namespace sluice::mysql_cdc

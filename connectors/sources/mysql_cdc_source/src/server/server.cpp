@@ -65,7 +65,7 @@ std::unique_ptr<Connection> Server::connect(std::optional<Duration> timeout) con
       "/*!80030 , show_gipk_in_create_table_and_information_schema = ON */");
   if (identities_.empty() || sql->server_identity() == identities_.front()) return sql;
   throw ConnectorError("mysql.connection", fmt::format("two connections to {} reached different servers", settings_.host),
-                       {.hint = "The connector retries. `host` must lead to one server at a time."});
+                       {.hint = "The connector retries. The address must lead to one server at a time."});
 }
 
 bool Server::is_replica() {
