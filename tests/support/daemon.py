@@ -112,6 +112,10 @@ class Daemon:
     def command_line(self, *words: Word) -> list[Word]:
         return [self.program, *words] if self.cwd else [self.program, *words, "--config", self.config]
 
+    def _environment(self, added: Mapping[str, str] | None) -> dict[str, str]:
+        """Has its own state directory, where Sluice remembers jobs by their names."""
+        return {"XDG_STATE_HOME": str(self.root / ".state"), **os.environ, **(added or {})}
+
     def spawn(self, *arguments: Word, wrapper: Sequence[Word] = (), environment: Mapping[str, str] | None = None) -> "subprocess.Popen[bytes]":
         """Runs `sluice run` in a new session and does not wait."""
         # Ends the daemon with the test. The kernel sends the signal when the parent thread ends, so only the main thread can use it.
@@ -121,7 +125,7 @@ class Daemon:
         with self.log_path.open("ab") as log:
             self.log_start = log.tell()
             self.process = subprocess.Popen([*guard, *self.prefix, *wrapper, *self.command_line("run", *arguments)],
-                                            cwd=self.cwd, env={**os.environ, **(environment or {})}, stdin=subprocess.DEVNULL, stdout=log,
+                                            cwd=self.cwd, env=self._environment(environment), stdin=subprocess.DEVNULL, stdout=log,
                                             stderr=log, start_new_session=True)
         return self.process
 
@@ -231,7 +235,7 @@ class Daemon:
 
     def run(self, *words: Word, stdin: str | bytes | None = None, environment: Mapping[str, str] | None = None) -> tuple[int, str, str]:
         """Returns the exit code, stdout and stderr."""
-        done = subprocess.run(self.command_line(*words), cwd=self.cwd, env={**os.environ, **(environment or {})}, capture_output=True,
+        done = subprocess.run(self.command_line(*words), cwd=self.cwd, env=self._environment(environment), capture_output=True,
                               input=stdin.encode() if isinstance(stdin, str) else stdin or b"", timeout=600, check=False)
         return done.returncode, done.stdout.decode(), done.stderr.decode()
 

@@ -31,7 +31,12 @@ std::vector<std::string> changed_start_settings(const config::DaemonConfig& runn
   return {names.begin(), names.end()};
 }
 
-void remember_jobs(const config::ConnectorSet& set) {
+void remember_jobs(const config::ConnectorSet& set, const config::DaemonConfig& daemon, const config::Environment& environment) {
+  for (const config::ConnectorConfig& connector : set.connectors) {
+    const config::LoadedForms& loaded = connector.loaded;
+    if (loaded.job.empty()) continue;
+    config::remember_job_place(loaded.job, loaded.job_data_dir.empty() ? daemon.data_dir.string() : loaded.job_data_dir, environment);
+  }
   for (const auto& [path, record] : set.job_records) {
     if (!record.notice.empty()) logging::Logger().info("{}", record.notice);
   }
@@ -71,7 +76,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
   }
   for (const config::Finding& warning : set.warnings) loaded.warnings.push_back(config::to_string(warning));
   if (!dry_run) open_logs_(set);
-  if (!dry_run) remember_jobs(set);
+  if (!dry_run) remember_jobs(set, daemon_, environment_);
   loaded.desired = accept(std::move(set), previous_);
   loaded.daemon = daemon;
 
@@ -105,7 +110,7 @@ pipeline::DesiredState ConnectorFiles::load_again(const std::set<std::string>& f
   if (files.empty()) return previous_;
   config::ConnectorSet set = config::load_connectors(daemon_, environment_, schemas_, files);
   open_logs_(set);
-  remember_jobs(set);
+  remember_jobs(set, daemon_, environment_);
   // A file that has disappeared, or has taken the key of another connector, keeps its state until the next load().
   std::erase_if(set.rejected, [&](const config::RejectedConnector& rejected) { return !files.contains(rejected.file); });
   std::erase_if(set.connectors, [&](const config::ConnectorConfig& next) {

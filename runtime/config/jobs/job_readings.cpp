@@ -15,13 +15,13 @@ namespace sluice::config {
 namespace {
 
 void review_job(const JobFile& job, const ExpandedJob& expanded, const DaemonConfig& daemon, const std::set<std::string>& names,
-                ConnectorReading& reading) {
+                const Environment& environment, ConnectorReading& reading) {
   namespace fs = std::filesystem;
   const fs::path data_dir = runs_job_set(daemon) ? fs::path(reading.job_data_dir) : daemon.data_dir;
   const bool has_own_data = runs_job_set(daemon) || runs_one_job_file(daemon);
   const JobHistory history(data_dir, has_own_data ? fs::path(reading.file).parent_path() : fs::path());
   JobHistory::Review review = history.review(job, expanded, names, reading.findings);
-  refuse_left_data(job, daemon, data_dir, reading.findings);
+  refuse_left_data(job, daemon, data_dir, environment, reading.findings);
   reading.job = review.earlier_name;
   reading.key = review.earlier_name + "_source";
   reading.job_records = std::move(review.updates);
@@ -59,7 +59,7 @@ KnownPlugins expand_job_files(std::vector<ConnectorReading>& readings, const Dae
   for (ConnectorReading& reading : std::exchange(readings, {})) {
     const auto job = jobs.find(reading.file);
     auto expanded = job == jobs.end() ? std::nullopt : expand_job(job->second, daemon, plugins, reading.findings);
-    if (expanded) review_job(job->second, *expanded, daemon, names, reading);
+    if (expanded) review_job(job->second, *expanded, daemon, names, environment, reading);
     if (!expanded || has_errors(reading.findings)) {
       readings.push_back(std::move(reading));
       continue;

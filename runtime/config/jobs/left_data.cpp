@@ -6,11 +6,15 @@
 #include <string>
 #include <system_error>
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <fmt/format.h>
 
 #include "runtime/base/files.hpp"
 #include "runtime/config/jobs/history.hpp"
 #include "runtime/config/jobs/job_set.hpp"
+#include "runtime/config/user_state.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -65,9 +69,33 @@ bool came_from(const JobFile& job, const fs::path& directory, const fs::path& da
   return !text || *text == files::read(job.origin.file).value_or("");
 }
 
+// The file that names the directory in which this user last ran a job of this name. Empty if the user has no home.
+fs::path job_place_file(const std::string& job, const Environment& environment) {
+  const auto state = user_state_directory(environment);
+  return state ? *state / "sluice/jobs" / job : fs::path();
+}
+
+// Under sudo, HOME can be that of another user, who could not use a directory that root creates there.
+bool is_below_own_directory(fs::path path) {
+  struct stat status{};
+  while (stat(path.c_str(), &status) != 0 && path.has_relative_path()) path = path.parent_path();
+  return status.st_uid == geteuid();
+}
+
 }  // namespace
 
-void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::path& data_dir, std::vector<Finding>& findings) {
+void remember_job_place(const std::string& job, const fs::path& data_dir, const Environment& environment) {
+  const fs::path file = job_place_file(job, environment);
+  const fs::path place = data_dir.parent_path().parent_path();
+  if (file.empty() || data_dir != place / kJobDataDirectory / job || files::read(file).value_or("") == place.string()) return;
+  if (!is_below_own_directory(file)) return;
+  std::error_code ignored;
+  fs::create_directories(file.parent_path(), ignored);
+  static_cast<void>(files::write_atomically(file, place.string()));
+}
+
+void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::path& data_dir, const Environment& environment,
+                      std::vector<Finding>& findings) {
   if (recorded_job_file(data_dir, job.name)) return;
   const auto refuse = [&](const fs::path& left, const std::string& to_continue) {
     findings.push_back(
@@ -76,7 +104,13 @@ void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::
                                          job.name, left.string(), to_continue)));
   };
   const bool has_own_data = runs_one_job_file(daemon) || runs_job_set(daemon);
-  for (const fs::path& place : directories_near(job.origin.file, daemon)) {
+  std::set<fs::path> places = directories_near(job.origin.file, daemon);
+  if (const auto last = files::read(job_place_file(job.name, environment))) {
+    // At a distance, a copy of a file is a job of its own.
+    const auto name = recorded_job_file(fs::path(*last) / kJobDataDirectory / job.name, job.name);
+    if (std::error_code ignored; name && !fs::exists(fs::path(*last) / *name, ignored)) places.insert(*last);
+  }
+  for (const fs::path& place : places) {
     const fs::path left = place / kJobDataDirectory / job.name;
     if (has_own_data && came_from(job, place, left))
       return refuse(left, fmt::format("move that directory to {} and check the job's relative paths", data_dir.string()));

@@ -3,14 +3,19 @@
 #pragma once
 
 #include <filesystem>
+#include <string>
 #include <vector>
 
 #include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/loader.hpp"
 
 namespace sluice::config {
 
-// Adds an error if the job has not run in `data_dir`, but in a data directory nearby.
-void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const std::filesystem::path& data_dir,
+// Notes in the user's state directory, if that is writable, where a job keeps data beside its file.
+void remember_job_place(const std::string& job, const std::filesystem::path& data_dir, const Environment& environment);
+
+// Adds an error if the job has not run in `data_dir`, but in a data directory nearby or in its remembered place.
+void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const std::filesystem::path& data_dir, const Environment& environment,
                       std::vector<Finding>& findings);
 
 // Whether a daemon's file in or above this absolute directory, or in /etc/sluice, has it as its `connectors_dir`.

@@ -130,6 +130,20 @@ class JobSet(JobTest):
         self.cli("backup", "saved", "--config", "a.toml")
         self.assertEqual(self.jobs.stop(), 0)
 
+    def test_a_file_that_moved_far_continues_once_its_data_follows(self):
+        self.drain("a.toml")
+        far = self.jobs.cwd = self.root / "x/y/z"
+        far.mkdir(parents=True)
+        (far / "a.toml").write_text(job("a").replace('"a.', f'"{self.root}/a.'))
+        self.cli("check", "a.toml")
+        (self.root / "a.toml").unlink()
+        self.assertIn(f"has its data in {self.root}/sluice-data/a", self.drain("a.toml", code=5))
+        (far / "sluice-data").mkdir(exist_ok=True)
+        (self.root / "sluice-data/a").rename(far / "sluice-data/a")
+        self.append("a", 2)
+        self.drain(".")
+        self.expect("a", 1, 2)
+
     def test_a_file_that_left_its_data_behind_is_refused(self):
         self.drain(".")
         (self.root / "jobs").mkdir()

@@ -8,7 +8,6 @@
 #include <system_error>
 
 #include <fcntl.h>
-#include <pwd.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,21 +19,13 @@
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/config/user_state.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
 namespace {
 
 constexpr const char* kAttemptFile = "attempt.json";
-
-Result<fs::path> user_state_directory(const config::Environment& environment) {
-  if (const auto state = environment.find("XDG_STATE_HOME"); state != environment.end() && state->second.starts_with('/'))
-    return fs::path(state->second);
-  if (const auto home = environment.find("HOME"); home != environment.end() && home->second.starts_with('/'))
-    return fs::path(home->second) / ".local/state";
-  if (const passwd* const account = getpwuid(geteuid())) return fs::path(account->pw_dir) / ".local/state";
-  return fail(Errc::kNotFound, "this user has no home directory; set XDG_STATE_HOME to a writable directory");
-}
 
 }  // namespace
 
@@ -44,7 +35,7 @@ std::string random_copy_name(std::string_view prefix) {
 }
 
 Result<std::unique_ptr<WorkDirectory>> WorkDirectory::open(const std::string& key, const config::Environment& environment) {
-  SLUICE_TRY(const fs::path state, user_state_directory(environment));
+  SLUICE_TRY(const fs::path state, config::user_state_directory(environment));
   const fs::path path = state / "sluice/copy" / key;
   std::error_code error;
   fs::create_directories(path.parent_path(), error);
