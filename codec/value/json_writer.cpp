@@ -23,7 +23,7 @@ Word copy_word(const char* from, char* to) {
 }
 
 // Copies `text` in words, of which the last may overlap the one before it. Returns false if a byte needs an escape.
-bool copy_plain_text(std::string_view text, char* to) {
+[[gnu::always_inline]] inline bool copy_plain_text(std::string_view text, char* to) {
   const std::size_t size = text.size();
   bool escapes = false;
   if (size >= 8) {
@@ -87,11 +87,34 @@ class ValueWriter {
     bool first = true;
     for (const Field& field : object.fields()) {
       if (!std::exchange(first, false)) put(',');
+      if (write_plain_field(field)) continue;
       quoted(field.name);
       put(':');
       if (!write(field.value, depth)) return false;
     }
     put('}');
+    return true;
+  }
+
+  // Writes a string or number with its name, unless they need an escape or a flush.
+  bool write_plain_field(const Field& field) {
+    constexpr std::size_t kPunctuationBytes = 5;
+    const bool is_string = field.value.is(Kind::kString);
+    if (!is_string && !field.value.is(Kind::kNumber)) return false;
+    const std::string_view name = field.name;
+    const std::string_view text = field.value.text();
+    if (name.size() + text.size() + kPunctuationBytes > buffer_.size() - used_) return false;
+    char* at = buffer_.data() + used_;
+    *at++ = '"';
+    if (!copy_plain_text(name, at)) return false;
+    at += name.size();
+    *at++ = '"';
+    *at++ = ':';
+    if (is_string) *at++ = '"';
+    if (!copy_plain_text(text, at)) return false;
+    at += text.size();
+    if (is_string) *at++ = '"';
+    used_ = static_cast<std::size_t>(at - buffer_.data());
     return true;
   }
 
