@@ -29,7 +29,8 @@ class StepEvents::Adapter final : public Step {
 
   Result<void> apply(Event& event, Arena& arena, Events& out) override {
     const EventRule& rule = events_.rule_.of_topic(event.source_topic);
-    const bool saves_key = sets_key_ && rule.reads_key() && (!event.value.is(Kind::kObject) || rule.extends(*event.source));
+    if (event.value.is(Kind::kObject) && !rule.extends(*event.source)) return step_->apply(event, arena, out);
+    const bool saves_key = sets_key_ && rule.reads_key();
     if (const Value* const key = saves_key ? event.metadata(arena).find("key") : nullptr)
       add_event_header(event, kSourceKeyHeader, *key, arena);
     const Value payload = event.value;

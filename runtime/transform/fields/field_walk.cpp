@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "codec/value/json.hpp"
 #include "runtime/transform/unchanged.hpp"
 
@@ -74,12 +76,15 @@ class FieldWalker {
   }
 
   Result<void> enter_fields(Value& object, Path::Segments rest, bool in_array) {
-    std::size_t kept = 0;
-    // The first byte rules out most fields.
+    // The size and the first byte rule out most fields.
     const std::string_view first = rest.front().type == Path::Segment::Type::kName ? std::string_view(rest.front().name) : "";
-    for (Field& field : object.fields()) {
-      const bool differs = !first.empty() && !field.name.starts_with(first.front());
-      if (const std::size_t used = differs ? 0 : segments_in_name(field.name, rest, flattened_); used > 0) {
+    const auto may_match = [size = first.size(), initial = first.empty() ? '\0' : first.front()](const Field& field) {
+      return size == 0 || (field.name.size() >= size && field.name.front() == initial);
+    };
+    const std::span<Field> fields = object.fields();
+    auto kept = static_cast<std::size_t>(std::ranges::find_if(fields, may_match) - fields.begin());
+    for (Field& field : fields.subspan(kept)) {
+      if (const std::size_t used = may_match(field) ? segments_in_name(field.name, rest, flattened_) : 0; used > 0) {
         FieldMatch match{.value = field.value, .parent = &object, .field = &field, .in_array = in_array};
         SLUICE_CHECK(enter(match, rest.subspan(used)));
         if (match.remove) continue;
