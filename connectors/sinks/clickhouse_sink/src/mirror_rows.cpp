@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <iterator>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -282,7 +283,7 @@ std::string MirrorRows::match_condition(const MirrorTable& table, const mirror::
     for (const std::vector<mirror::Field>& key : query.matches) objects += numbered_object(key_members(table, key), 0);
     return key_condition(table, key_columns(table, query.matches.front()), objects);
   }
-  std::vector<std::string> conditions;
+  std::map<std::vector<std::string>, std::string> objects;  // by their columns
   for (const std::vector<mirror::Field>& match : query.matches) {
     std::vector<std::string> columns;
     std::string members;
@@ -294,9 +295,11 @@ std::string MirrorRows::match_condition(const MirrorTable& table, const mirror::
       columns.emplace_back(field.name);
       append_field(table, field, members);
     }
-    conditions.push_back(can_match ? values_condition(table, columns, numbered_object(members, 0)) : "0");
+    if (can_match) objects[columns] += numbered_object(members, 0);
   }
-  return fmt::format("({})", fmt::join(conditions, " OR "));
+  std::string condition = "(0";
+  for (const auto& [columns, rows] : objects) condition += " OR " + values_condition(table, columns, rows);
+  return condition + ')';
 }
 
 mirror::RowPage MirrorRows::read(const MirrorTable& table, const mirror::Table& source, const mirror::RowQuery& query,

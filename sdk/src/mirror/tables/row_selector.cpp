@@ -17,7 +17,6 @@ namespace {
 using BulkTerm = cdc::BulkChange::Term;
 
 constexpr std::size_t kSelectedPageRows = 1000;
-constexpr std::size_t kMatchesPerRead = 100;
 
 // Orders integers of any size, or dates and times. A time without a zone counts as UTC.
 struct Rank {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstddef>
 #include <exception>
 #include <functional>
 #include <string>
@@ -9,6 +10,8 @@
 #include "workspace.hpp"
 
 namespace sluice::mirror {
+
+inline constexpr std::size_t kMatchesPerRead = 100;
 
 // Finds the rows that a bulk operation selects, through TableTarget::read.
 class RowSelector {

@@ -2,6 +2,7 @@
 #include "row_writer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -39,6 +40,10 @@ bool has_cells_as_key(const RowChange& first, const blocks::Block& block) {
   return block.shape().key == expected;
 }
 
+std::string pin_name(const Table& table, const std::string& event_id) {
+  return (table.staging_for.empty() ? "live:" : "staged:") + event_id;
+}
+
 }  // namespace
 
 const std::string& RowWriter::event_id(const RowChange& change) {
@@ -71,6 +76,7 @@ bool RowWriter::write_block(const Table& table, const RowChange& first, const Bl
 }
 
 void RowWriter::write(const Table& table, const RowChange& change) {
+  if (work_.atomicity == Atomicity::kNone && defer(table, change)) return;
   RowOperation operation = operation_of(change);
   if (operation.kind == OperationKind::kClear) return work_.write(table, operation);
   if (operation.kind == OperationKind::kUpdate && !change.changes_key && !change.match_whole_row) {
@@ -87,20 +93,52 @@ void RowWriter::write(const Table& table, const RowChange& change) {
         !change.row_may_be_missing && operation.kind != OperationKind::kPut && (change.is_partial || change.match_whole_row);
     return work_.write(table, operation);
   }
-  if (change.match_whole_row) return write_keyless(table, change, operation);
+  if (change.match_whole_row) return write_keyless(table, change, event_id(change));
   if (change.changes_key) return move(table, change, operation);
   // Each update announces the attempt, because a later one in the same transaction may need its row.
   if (operation.kind == OperationKind::kUpdate) operation.must_exist = work_.is_first_attempt(change.offset) && !change.row_may_be_missing;
   work_.write(table, operation);
 }
 
-void RowWriter::write_keyless(const Table& table, const RowChange& change, RowOperation operation) {
+bool RowWriter::defer(const Table& table, const RowChange& change) {
+  if (!work_.write_deferred) deferred_.clear();  // after a rollback
+  const bool is_collecting = deferred_.contains(table.name);
+  if (!change.match_whole_row || change.operation == ChangeOperation::kTruncate ||
+      (has_old_row(change) && work_.has_pin(table.live_name(), pin_name(table, event_id(change))))) {
+    if (is_collecting) work_.flush();
+    return false;
+  }
+  if (!is_collecting && !has_old_row(change)) return false;
+  KeylessChanges& changes = deferred_.try_emplace(table.name, table).first->second;
+  changes.add(change, event_id(change));
+  work_.write_deferred = [this] {
+    for (auto& entry : std::exchange(deferred_, {})) write_deferred(entry.second);
+  };
+  if (changes.is_full()) work_.flush();
+  return true;
+}
+
+// A change whose row is not found here gets a lookup of its own.
+void RowWriter::write_deferred(KeylessChanges& changes) {
+  const Table& table = changes.table();
+  const auto& entries = changes.finish();
+  work_.flush();
+  const std::vector<std::string> ids = changes.find_row_ids(work_.target, work_.context);
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (has_old_row(entries[i].change)) work_.add_pin(table.live_name(), pin_name(table, entries[i].event_id), '+' + ids[i]);
+  }
+  if (!ids.empty()) work_.checkpoint();
+  for (const KeylessChanges::Entry& entry : entries) write_keyless(table, entry.change, entry.event_id);
+}
+
+void RowWriter::write_keyless(const Table& table, const RowChange& change, const std::string& id) {
+  RowOperation operation = operation_of(change);
   operation.key = {};
   if (operation.kind == OperationKind::kPut) {
-    operation.row_id = event_id(change);
+    operation.row_id = id;
     return work_.write(table, operation);
   }
-  const auto old = find_old_row(table, change);
+  const auto old = find_old_row(table, change, id);
   if (!old) return;
   operation.row_id = old->id;
   work_.write(table, operation);
@@ -115,7 +153,7 @@ void RowWriter::move(const Table& table, const RowChange& change, RowOperation o
     field = *std::ranges::find(values, field.name, &Field::name);
   }
   JsonDocument document;
-  const auto old = change.is_partial ? find_old_row(table, change) : std::nullopt;
+  const auto old = change.is_partial ? find_old_row(table, change, event_id(change)) : std::nullopt;
   for (const JsonValue value : old ? document.parse(old->values) : JsonValue()) {
     const bool is_column = table.columns.empty() || std::ranges::count(table.columns, value.key(), &TableColumn::name) > 0;
     if (is_column && !has(value.key())) values.push_back({.name = value.key(), .value = value});
@@ -131,10 +169,9 @@ void RowWriter::move(const Table& table, const RowChange& change, RowOperation o
   work_.write(table, operation);
 }
 
-std::optional<StoredRow> RowWriter::find_old_row(const Table& table, const RowChange& change) {
-  const std::string name = (table.staging_for.empty() ? "live:" : "staged:") + event_id(change);
+std::optional<StoredRow> RowWriter::find_old_row(const Table& table, const RowChange& change, const std::string& id) {
   // A plus sign and the row's id or values, or a minus sign.
-  const std::string pin = work_.pinned(table.live_name(), name, [&] {
+  const std::string pin = work_.pinned(table.live_name(), pin_name(table, id), [&] {
     const RowPage page = work_.target.read(table, {.matches = {&change.match, 1}, .matches_key = !change.match_whole_row});
     return page.rows.empty() ? "-" : '+' + (change.match_whole_row ? page.rows[0].id : page.rows[0].values);
   });

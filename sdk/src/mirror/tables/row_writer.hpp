@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "keyless_changes.hpp"
 #include "workspace.hpp"
 
 namespace sluice::mirror {
@@ -23,14 +25,18 @@ class RowWriter {
 
  private:
   [[nodiscard]] RowOperation operation_of(const RowChange& change) const;
-  void write_keyless(const Table& table, const RowChange& change, RowOperation operation);
+  // Collects the changes of a table without a key until the next flush, from the first that needs a lookup. Returns false for the others.
+  [[nodiscard]] bool defer(const Table& table, const RowChange& change);
+  void write_deferred(KeylessChanges& changes);
+  void write_keyless(const Table& table, const RowChange& change, const std::string& id);
   void move(const Table& table, const RowChange& change, RowOperation operation);
   // The row that the change refers to. Reports one that must not be missing.
-  [[nodiscard]] std::optional<StoredRow> find_old_row(const Table& table, const RowChange& change);
+  [[nodiscard]] std::optional<StoredRow> find_old_row(const Table& table, const RowChange& change, const std::string& id);
   // The same for every repeat of the event, also at another offset.
   [[nodiscard]] const std::string& event_id(const RowChange& change);
 
   Workspace& work_;
+  std::map<std::string, KeylessChanges> deferred_;  // by table
   std::string event_id_;
   std::optional<std::uint64_t> last_offset_;
   std::uint64_t part_ = 0;  // a transform can make several records of one

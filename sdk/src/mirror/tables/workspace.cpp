@@ -36,6 +36,7 @@ void Workspace::commit() {
 }
 
 void Workspace::rollback() {
+  write_deferred = nullptr;
   has_buffered_ = false;
   state.rollback();
   marks.rollback();
@@ -89,6 +90,14 @@ std::string Workspace::pinned(const std::string& table, const std::string& name,
   return *result;
 }
 
+bool Workspace::has_pin(const std::string& table, const std::string& name) const {
+  return state.get(pins_of(table) + name).has_value();
+}
+
+void Workspace::add_pin(const std::string& table, const std::string& name, const std::string& result) {
+  state.set_committed(pins_of(table) + name, result);
+}
+
 void Workspace::forget_pins(const std::string& table) {
   for (const auto& [key, value] : state.list(pins_of(table))) used_pins_.insert(key);
 }
@@ -133,6 +142,7 @@ bool Workspace::write_block(const Table& table, const RowOperation& first, const
 }
 
 void Workspace::flush() {
+  if (write_deferred) std::exchange(write_deferred, nullptr)();
   if (!std::exchange(has_buffered_, false)) return;
   is_flushing_ = true;
   target.flush();

@@ -49,6 +49,9 @@ class Workspace {
   void barrier(const std::string& table);
   // Calls `look_up` only the first time for a table and name.
   [[nodiscard]] std::string pinned(const std::string& table, const std::string& name, const std::function<std::string()>& look_up);
+  [[nodiscard]] bool has_pin(const std::string& table, const std::string& name) const;
+  // Sets the result of a later `pinned`. A checkpoint must precede its effects.
+  void add_pin(const std::string& table, const std::string& name, const std::string& result);
   void forget_pins(const std::string& table);
   // False if the target may already have later changes, which explain a missing row.
   [[nodiscard]] bool is_first_attempt(std::uint64_t offset);
@@ -69,6 +72,7 @@ class Workspace {
   Layouts layouts{target};
   Marks marks{state, context, options.apply_truncates};
   Origin origin;
+  std::function<void()> write_deferred;  // the next flush calls it, unless a rollback comes first
 
  private:
   void mark_reported(bool at_once);
