@@ -6,6 +6,8 @@
 
 #include <sluice/values/storage.hpp>
 
+#include "early_deletes.hpp"
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -110,9 +112,10 @@ std::optional<BulkWriter::Failure> BulkWriter::send(const std::string& collectio
 
 void BulkWriter::flush() {
   std::optional<Failure> first;
-  for (const auto& [collection, operations] : std::exchange(operations_, {})) {
-    const auto end = std::ranges::find_if(operations, [&](const Operation& o) { return first && o.record >= first->record; });
-    if (auto failure = send(collection, {operations.begin(), end})) first = std::move(failure);
+  for (auto& [collection, operations] : std::exchange(operations_, {})) {
+    std::erase_if(operations, [&](const Operation& o) { return first && o.record >= first->record; });
+    send_deletes_early(client_, collection, operations);
+    if (auto failure = send(collection, operations)) first = std::move(failure);
   }
   if (first) record_ = first->record;
   order_.settle(record_, [](std::uint32_t /*index*/) { return false; });

@@ -27,6 +27,12 @@ enum class Action : std::uint8_t {
   kUpdateMatch,   // the same, with update operators as the change
 };
 
+struct Operation {
+  Action action;
+  Document document;
+  std::uint32_t record = 0;  // its index in the batch, outside a mirror
+};
+
 // Sends the operations of one batch as an ordered bulk write per collection, and reports the durable records.
 class BulkWriter {
  public:
@@ -43,11 +49,6 @@ class BulkWriter {
   void flush();
 
  private:
-  struct Operation {
-    Action action;
-    Document document;
-    std::uint32_t record;
-  };
   struct Failure {
     std::uint32_t record;
     Rejection rejection;

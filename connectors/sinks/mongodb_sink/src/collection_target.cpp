@@ -8,6 +8,7 @@
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
 #include "document_json.hpp"
+#include "early_deletes.hpp"
 #include "native_types.hpp"
 
 namespace sluice::mongodb_sink {
@@ -55,19 +56,23 @@ Document get_field(std::string_view name) {
   return single("$getField", single("$literal", name));
 }
 
-// An array turns a missing field into null: older documents lack the columns that were added since.
-Document same_fields(std::span<const Field> fields, const mirror::Table& table, const IdForm& form, const DatePaths& dates) {
-  if (fields.empty()) reject_record("the event has no column that identifies the old row");
+// An array turns a missing field into null: older documents lack the columns that were added since. All rows have the same names.
+Document same_fields(std::span<const std::vector<Field>> rows, const mirror::Table& table, const IdForm& form, const DatePaths& dates) {
+  if (rows[0].empty()) reject_record("the event has no column that identifies the old row");
   Document stored;
-  Document wanted;
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    stored.add(std::to_string(i), get_field(fields[i].name));
-    Document literal;
-    fields[i].name == "_id" ? form.add_part(literal, "$literal", fields[i], table.columns)
-                            : add_column(literal, "$literal", fields[i], dates);
-    wanted.add(std::to_string(i), literal);
+  for (std::size_t i = 0; i < rows[0].size(); ++i) stored.add(std::to_string(i), get_field(rows[0][i].name));
+  Document any;
+  for (std::size_t row = 0; row < rows.size(); ++row) {
+    Document wanted;
+    for (std::size_t i = 0; i < rows[row].size(); ++i) {
+      const Field& field = rows[row][i];
+      Document literal;
+      field.name == "_id" ? form.add_part(literal, "$literal", field, table.columns) : add_column(literal, "$literal", field, dates);
+      wanted.add(std::to_string(i), literal);
+    }
+    bson_append_array(any.get(), std::to_string(row).c_str(), -1, wanted.get());
   }
-  return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
+  return single("$expr", Document(BCON_NEW("$in", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(any.get()), "]")));
 }
 
 Document filter_of(const mirror::RowQuery& query, const mirror::Table& table, const IdForm& form, const DatePaths& dates) {
@@ -78,7 +83,15 @@ Document filter_of(const mirror::RowQuery& query, const mirror::Table& table, co
     return single("_id", any_id_of(ids));
   }
   Document any;
-  for (std::size_t i = 0; i < query.matches.size(); ++i) any.add(std::to_string(i), same_fields(query.matches[i], table, form, dates));
+  // The server then reads each document's fields once, and not for each match.
+  std::map<std::vector<std::string_view>, std::vector<std::vector<Field>>> by_names;
+  for (const std::vector<Field>& match : query.matches) {
+    std::vector<std::string_view> names(match.size());
+    std::ranges::transform(match, names.begin(), &Field::name);
+    by_names[names].push_back(match);
+  }
+  std::size_t count = 0;
+  for (const auto& [names, rows] : by_names) any.add(std::to_string(count++), same_fields(rows, table, form, dates));
   return Document(BCON_NEW("$or", BCON_ARRAY(any.get())));
 }
 
@@ -298,7 +311,10 @@ void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperat
 }
 
 void CollectionTarget::flush() {
-  for (const auto& [collection, buffer] : std::exchange(buffers_, {})) send(collection, buffer);
+  for (auto& [collection, buffer] : std::exchange(buffers_, {})) {
+    send_deletes_early(client(), collection, buffer.operations);
+    send(collection, buffer);
+  }
 }
 
 void CollectionTarget::send(const std::string& collection, const Buffer& buffer) {

@@ -40,10 +40,6 @@ class CollectionTarget final : public mirror::TableTarget {
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
  private:
-  struct Operation {
-    Action action;
-    Document document;
-  };
   struct Buffer {
     std::vector<Operation> operations;
     std::string table;                   // for report_incomplete
