@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <charconv>
 #include <set>
+#include <utility>
 
 #include <sluice/change/fingerprint.hpp>
 
@@ -19,6 +20,7 @@ using mirror::ColumnChange;
 using mirror::Field;
 using RowKind = mirror::RowOperation::Kind;
 
+constexpr std::size_t kMergesPerRequest = 100;
 constexpr const char* kMissingDocument = "an update with unchanged TOAST values found no document";
 
 std::string types_key(const std::string& index) {
@@ -47,6 +49,18 @@ std::vector<Field> fields_of(JsonValue object) {
   std::vector<Field> fields;
   for (const JsonValue member : object) fields.push_back({.name = member.key(), .value = member});
   return fields;
+}
+
+std::string with_update(std::string_view source, std::string_view update) {
+  JsonDocument stored;
+  JsonDocument changed;
+  const std::vector<Field> values = fields_of(changed.parse(update));
+  std::vector<Field> fields = fields_of(stored.parse(source));
+  std::erase_if(fields, [&](const Field& field) { return std::ranges::count(values, field.name, &Field::name) > 0; });
+  fields.insert(fields.end(), values.begin(), values.end());
+  std::string merged;
+  append_typed_document(fields, /*is_partial=*/false, merged);
+  return merged;
 }
 
 bool has_values(JsonValue source, const std::vector<Field>& wanted) {
@@ -367,14 +381,20 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
         field.typed != nullptr && typed_.has_json(table.live_name()) ? typed_.mapping(table.live_name()) : JsonValue();
     return has_json_members(find_field(mapping, field.name)) && find_field(mapping, values::original_column(field.name)).exists();
   };
-  // The server merges objects, so a JSON column would keep the members that the update has removed.
-  if (updates && (std::ranges::any_of(operation.values, is_object_field) || std::ranges::any_of(operation.values, may_have_original))) {
-    return update_by_replacing(table, {.index = index, .id = id}, operation);
-  }
   std::string source;
   append_typed_document(operation.values, updates, source);
+  Merges& merges = merges_[index];
+  // The server merges objects, so a JSON column would keep the members that the update has removed.
+  if (updates && (merges.by_id.contains(id) || std::ranges::any_of(operation.values, is_object_field) ||
+                  std::ranges::any_of(operation.values, may_have_original))) {
+    if (merges.by_id.empty()) merges.table = table;
+    Merges::Updates& pending = merges.by_id[id];
+    pending.sources.push_back(std::move(source));
+    pending.must_exist = pending.must_exist || operation.must_exist;
+    return;
+  }
+  merges.by_id.erase(id);
   fit_json(table, source);
-  buffered_ids_.push_back(std::hash<std::string>()(id));
   if (operation.must_exist) must_exist_[body_.size()] = table.live_name();
   body_.add([&](std::string& out) {
     if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
@@ -385,30 +405,36 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
   });
 }
 
-void IndexTarget::update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation) {
-  const std::size_t hash = std::hash<std::string>()(wanted.id);
-  if (std::ranges::count(buffered_ids_, hash) > 0) flush();
-  buffered_ids_.push_back(hash);
-  const std::vector<Document> found = restore_json(table, documents_.get({&wanted, 1}));
-  if (found.empty()) {
-    if (operation.must_exist) report_incomplete(table.live_name(), kMissingDocument);
-    return;
+void IndexTarget::send_merges(const std::string& index, Merges& merges) {
+  while (!merges.by_id.empty()) {
+    std::vector<Document> wanted;
+    for (auto next = merges.by_id.begin(); next != merges.by_id.end() && wanted.size() < kMergesPerRequest; ++next) {
+      wanted.push_back({.index = index, .id = next->first});
+    }
+    for (Document& found : restore_json(merges.table, documents_.get(wanted))) {
+      for (const std::string& update : merges.by_id[found.id].sources) found.source = with_update(found.source, update);
+      merges.by_id.erase(found.id);
+      fit_json(merges.table, found.source);
+      body_.add([&](std::string& out) {
+        append_action("index", index, found.id, out);
+        out += found.source;
+        out += '\n';
+      });
+    }
+    for (const Document& document : wanted) {
+      const auto missing = merges.by_id.extract(document.id);
+      if (missing && missing.mapped().must_exist) report_incomplete(merges.table.live_name(), kMissingDocument);
+    }
+    send_body();
   }
-  JsonDocument parsed;
-  std::vector<Field> fields = fields_of(parsed.parse(found[0].source));
-  std::erase_if(fields, [&](const Field& field) { return std::ranges::count(operation.values, field.name, &Field::name) > 0; });
-  fields.insert(fields.end(), operation.values.begin(), operation.values.end());
-  std::string source;
-  append_typed_document(fields, /*is_partial=*/false, source);
-  fit_json(table, source);
-  body_.add([&](std::string& out) {
-    append_action("index", wanted.index, wanted.id, out);
-    out += source;
-    out += '\n';
-  });
 }
 
 void IndexTarget::flush() {
+  send_body();
+  for (auto& [index, merges] : std::exchange(merges_, {})) send_merges(index, merges);
+}
+
+void IndexTarget::send_body() {
   // A rejected document can be the reason why a later update finds none.
   const auto find_rejection = [&]() -> std::optional<Outcome> {
     for (const auto& [row, outcome] : body_.rejected()) {
@@ -424,13 +450,14 @@ void IndexTarget::flush() {
     throw;
   }
   const auto rejection = find_rejection();
-  rollback();
+  body_.clear();
+  must_exist_.clear();
   if (rejection) throw RecordError(rejection->code, rejection->text, {.http_status = rejection->http_status});
 }
 
 void IndexTarget::rollback() {
   body_.clear();
-  buffered_ids_.clear();
+  merges_.clear();
   must_exist_.clear();
 }
 

@@ -45,6 +45,16 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
  private:
+  // The updates of one index that need their stored documents. They follow the operations in body_.
+  struct Merges {
+    struct Updates {
+      std::vector<std::string> sources;  // partial documents, in order
+      bool must_exist = false;
+    };
+    mirror::Table table;
+    std::map<std::string, Updates> by_id;
+  };
+
   [[nodiscard]] bool is_typed(const mirror::Table& table);
   // Also true for an empty index that may become typed.
   [[nodiscard]] bool wants_types(const mirror::Table& table);
@@ -68,7 +78,8 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] std::vector<Document> restore_json(const mirror::Table& table, std::vector<Document> documents);
   void fill(const mirror::Table& staging, const std::string& index);
   void rewrite_field(const mirror::Table& table, const mirror::ColumnChange& change);
-  void update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation);
+  void send_body();
+  void send_merges(const std::string& index, Merges& merges);
   // The documents that match, from the start. A scroll would stay open.
   [[nodiscard]] std::vector<Document> find(const mirror::Table& table, const mirror::RowQuery& query, std::size_t count);
 
@@ -87,7 +98,7 @@ class IndexTarget final : public mirror::TableTarget {
   JsonMembers members_{typed_, context_};
   EventForm event_form_;
   BulkBody body_;
-  std::vector<std::size_t> buffered_ids_;                              // the hashes of those in body_
+  std::map<std::string, Merges> merges_;                               // by index
   std::map<std::string, std::string> aliases_;                         // by index
   std::map<std::pair<std::string, std::string>, std::string> chosen_;  // by plain and full name
   std::map<std::uint32_t, std::string> must_exist_;                    // the tables of those rows of body_
