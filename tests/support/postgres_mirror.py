@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mirrors pgbench's tables under load while Sluice is killed and PostgreSQL restarts, then compares them with psql.
+"""Mirrors pgbench's tables under load while Sluice is killed, connections are cut and PostgreSQL restarts, then compares them with psql.
 
 This is `scripts/quickstart.sh --postgres`. The PostgreSQL tests and benchmark use its parts.
 """
@@ -15,6 +15,7 @@ from tests.support.connector_files import connector_file, job_section
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres, program
 from tests.support.seed import default_seed
+from tests.support.unreliable_network import UnreliableNetwork
 from tests.support.waiting import wait_for
 
 TABLES = ["pgbench_accounts", "pgbench_branches", "pgbench_history", "pgbench_tellers"]
@@ -89,13 +90,18 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
     chance = random.Random(seed)
     # The rate limit makes the snapshot last long enough to be interrupted.
     slow = f"rate_limit.records_per_second = {accounts // 20}"
-    with Postgres() as server, Daemon(build, mirror_files(server, TABLES, slow)) as sluice:
+    with Postgres() as server, UnreliableNetwork(chance) as network, Daemon(build) as sluice:
+        def deploy(source_options: str = "") -> None:
+            files = mirror_files(server, TABLES, source_options)
+            sluice.deploy_all({"capture": network.source.reroute(files["capture"]), "mirror": network.target.reroute(files["mirror"])})
+
+        deploy(slow)
         create_pgbench(server, accounts)
         sluice.spawn()
         with load(server, rate):
             kill_repeatedly(server, sluice, "reading the snapshot", range(1, 5), chance)
             sluice.wait_for_log("reading the snapshot")
-            sluice.deploy_all(mirror_files(server, TABLES))
+            deploy()
             kill_repeatedly(server, sluice, "reading the snapshot", range(5, 6), chance)
             kill_repeatedly(server, sluice, "streaming", range(6, 14), chance)
             sluice.wait_for_log("streaming")
@@ -104,6 +110,10 @@ def demonstrate(build: Path, seed: int, accounts: int, rate: int) -> None:
         with load(server, rate):
             wait_for(lambda: sluice.latest_log().count("streaming") > 1, "the source to reconnect")
             kill_repeatedly(server, sluice, "streaming", range(14, 21), chance)
+            for _ in range(3):
+                wait_for_confirmation(server)
+                network.cut()
+            print(network, flush=True)
         wait_until_equal(server, TABLES)
         print("all four tables are equal, including pgbench_history, which has no primary key")
 

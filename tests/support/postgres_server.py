@@ -127,6 +127,8 @@ class Postgres:
 class HostedPostgres(Postgres):
     """Set up as a provider's server is. The user `app` is no superuser and must use TLS. The role `anon` gets every right on new tables."""
 
+    DEFAULT_PRIVILEGES = "".join(f"ALTER DEFAULT PRIVILEGES FOR ROLE app IN SCHEMA public GRANT ALL ON {kind} TO anon;" for kind in ("TABLES", "SEQUENCES"))
+
     def create_data(self) -> None:
         super().create_data()
         self.ca, key = self.directory / "data/server.crt", self.directory / "data/server.key"
@@ -141,9 +143,7 @@ class HostedPostgres(Postgres):
 
     def create_database(self, name: str) -> str:
         """Returns the URL of its owner, `app`. `sql` takes that URL in place of a name."""
-        self.sql("postgres", f"""CREATE DATABASE {name} OWNER app;\n\\connect {name}
-            ALTER DEFAULT PRIVILEGES FOR ROLE app IN SCHEMA public GRANT ALL ON TABLES TO anon;
-            ALTER DEFAULT PRIVILEGES FOR ROLE app IN SCHEMA public GRANT ALL ON SEQUENCES TO anon""")
+        self.sql("postgres", f"CREATE DATABASE {name} OWNER app;\n\\connect {name}\n{self.DEFAULT_PRIVILEGES}")
         return self.uri(name).replace("//postgres:", "//app:") + f"?sslmode=verify-full&sslrootcert={self.ca}"
 
 

@@ -4,6 +4,10 @@ sluice_python_test(Copy.addresses addresses_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+foreach(name IN ITEMS cuts hosted)
+  sluice_python_test(Copy.${name} ${name}_test.py PYTHON /usr/bin/python3
+    WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+endforeach()
 sluice_python_test(Copy.stopped_follow stopped_follow_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.move move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} OneOff)
 sluice_python_test(Copy.move_followed move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} Followed)

@@ -128,7 +128,7 @@ class Http(Destination):
                 self.answer(200)
 
             def do_POST(self):
-                received.append(json.loads(self.read_body()))
+                received.extend(map(json.loads, self.read_body().splitlines()))
                 self.answer(200)
 
         server = QuietServer(Collector)

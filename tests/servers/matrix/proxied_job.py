@@ -3,7 +3,6 @@
 import concurrent.futures
 import os
 import random
-import re
 import time
 
 from tests.servers.matrix.job import create_job
@@ -33,14 +32,12 @@ class ProxiedJob:
     def adjust(self, file):
         if file["plugin"] in ("s3_sink", "iceberg_sink", "delta_sink"):
             file["batching"] = {"flush_interval": "1s"}
+        if file["plugin"] == "s3_sink":
+            file["plugin_config"]["record_envelope"] = False
         return file | {"plugin_config": self.reroute(file["plugin_config"])} if file["type"] == self.side else file
 
-    def reroute(self, value, name=""):
-        if isinstance(value, dict):
-            return {key: self.reroute(item, key) for key, item in value.items()}
-        if isinstance(value, str):
-            return re.sub(r"(127\.0\.0\.1:|port=')(\d+)", lambda found: f"{found[1]}{self.proxy.route(int(found[2]))}", value)
-        return self.proxy.route(value) if name == "port" else value
+    def reroute(self, settings):
+        return self.proxy.reroute(settings)
 
     def send(self, count):
         rows = [{"id": len(self.sent) + n + 1, "text": "x" + self.random.randbytes(ROW_BYTES).hex()} for n in range(count)]

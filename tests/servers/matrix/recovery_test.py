@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each connector with a server recovers, with its default timeouts, after a proxy resets or stalls its connections.
 
-Each group of rows is a class, and has a CTest entry. Usage: BUILD [GROUP...], with sdk/python in PYTHONPATH.
+Each group of rows is a class, and has a CTest entry. trips_test.py uses the same rows.
+Usage: BUILD [GROUP...], with sdk/python in PYTHONPATH.
 """
 import itertools
 import os
@@ -94,9 +95,9 @@ class KafkaJob(ProxiedJob):
     ports = {f"PROXIED{n}": reserve_port() for n in range(len(GROUPS["kafka"]) * len(FAULTS))}
     KafkaServer.options = {"listeners": dict.fromkeys(ports, "PLAINTEXT"), "advertised_ports": dict(ports)}
 
-    def reroute(self, value, name=""):
+    def reroute(self, settings):
         listener, port = self.ports.popitem()
-        return value | {"brokers": [f"127.0.0.1:{self.proxy.route(shared(KafkaServer).broker.ports[listener], port)}"]}
+        return settings | {"brokers": [f"127.0.0.1:{self.proxy.route(shared(KafkaServer).broker.ports[listener], port)}"]}
 
 
 def group_class(group, rows):

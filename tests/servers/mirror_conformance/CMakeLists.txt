@@ -1,9 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
+function(sluice_conformance_test name)
+  sluice_python_test(MirrorConformance.${name} conformance_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${ARGN}
+    WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+endfunction()
+
 foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch postgres sqlite)
   foreach(source IN ITEMS mysql postgres)
-    set(name MirrorConformance.${adapter}_from_${source})
-    sluice_python_test(${name} conformance_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${adapter} --source ${source}
-      WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+    sluice_conformance_test(${adapter}_from_${source} ${adapter} --source ${source})
+  endforeach()
+endforeach()
+foreach(adapter IN ITEMS clickhouse iceberg mongodb opensearch)
+  sluice_conformance_test(${adapter}_with_cuts ${adapter} --source postgres --cuts)
+endforeach()
+foreach(adapter IN ITEMS mysql postgres)
+  foreach(source IN ITEMS mysql postgres)
+    sluice_conformance_test(hosted_${adapter}_from_${source} ${adapter} --source ${source} --hosted --cuts)
   endforeach()
 endforeach()
 

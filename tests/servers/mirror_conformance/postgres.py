@@ -7,12 +7,12 @@ import psycopg2
 import psycopg2.extras
 
 from sluice.mirror_conformance import Destination
-from tests.support.postgres_server import Postgres
+from tests.support.postgres_server import HostedPostgres, Postgres
 
 
 @functools.cache
-def shared_server():
-    server = Postgres().__enter__()
+def shared_server(kind=Postgres):
+    server = kind().__enter__()
     atexit.register(server.__exit__)
     return server
 
@@ -22,9 +22,13 @@ class Adapter(Destination):
 
     def __init__(self, name, directory):
         super().__init__(name, directory)
-        shared_server().sql("postgres", f"CREATE DATABASE {name}")
-        self.connection = psycopg2.connect(shared_server().uri(name), cursor_factory=psycopg2.extras.RealDictCursor, client_encoding="UTF8")
+        self.url = self.create_database()
+        self.connection = psycopg2.connect(self.url, cursor_factory=psycopg2.extras.RealDictCursor, client_encoding="UTF8")
         self.connection.autocommit = True
+
+    def create_database(self):
+        shared_server().sql("postgres", f"CREATE DATABASE {self.name}")
+        return shared_server().uri(self.name)
 
     def sql(self, statement):
         with self.connection.cursor() as cursor:
@@ -32,7 +36,7 @@ class Adapter(Destination):
             return cursor.fetchall() if cursor.description else []
 
     def settings(self):
-        return {"connection": shared_server().uri(self.name)}
+        return {"connection": self.url}
 
     def tables(self):
         return [row["tablename"] for row in self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'")]
@@ -51,3 +55,8 @@ class Adapter(Destination):
 
     def unblock(self, table):
         self.sql(f"ALTER TABLE {table} DROP CONSTRAINT blocked")
+
+
+class HostedAdapter(Adapter):
+    def create_database(self):
+        return shared_server(HostedPostgres).create_database(self.name)

@@ -65,12 +65,15 @@ class Crashes(MysqlCase):
 
     def test_at_random_moments(self):
         chance = random.Random(SEED)
-        job = self.mirror(PAIRS + NOTES, ("items", "notes"))
+        job = self.job(PAIRS + NOTES, ("items", "notes")).use_unreliable_network(chance)
+        job.start().converges("items", "notes")
         for number in range(3, 33):
             table = chance.choice(("items", "notes"))
             added = f"ALTER TABLE items {'DROP' if 'n' in job.source.columns(table) else 'ADD'} n {{}};"
             migration = chance.choice((SWAP, SWAP, added.format("int" if "ADD" in added else ""), "")).replace("items", table)
             write = f"INSERT INTO notes VALUES ('a{number}', 'b'); UPDATE items SET a = a || '{number}' WHERE id = {chance.randint(1, 2)};"
+            if chance.random() < 0.3:
+                job.network.plan_cuts()
             job.source(f"{write} {migration} {write} INSERT INTO items VALUES ({number}, 'a', 'b')")
             if chance.random() < 0.1:
                 job.snapshot(table)
@@ -93,7 +96,7 @@ class Balances(MysqlCase):
                 process.kill()
 
     def test_every_commit_is_a_state_of_the_source(self):
-        job = self.job("SELECT", TABLES, snapshot_chunk_rows=500)
+        job = self.job("SELECT", TABLES, snapshot_chunk_rows=500).use_unreliable_network(random.Random(SEED))
         job.source.server.run("pgbench", "-i", "-I", "dtp", job.name)
         job.source(f"""ALTER TABLE pgbench_history REPLICA IDENTITY FULL; INSERT INTO pgbench_branches VALUES (1, 0);
                        INSERT INTO pgbench_tellers SELECT generate_series(1, 10), 1, 0;
@@ -112,6 +115,8 @@ class Balances(MysqlCase):
         with self.running([program("pgbench"), "-n", "-c", "2", "-R", "50", "-T", "3600", "-f", job.daemon.root / "transfer.sql", job.name],
                           env=job.source.server.env):
             for change in ("ALTER TABLE pgbench_branches ADD note text", INTEREST, "ALTER TABLE pgbench_tellers RENAME filler TO note"):
+                advances()
+                job.network.cut()
                 advances()
                 job.source(change)
                 job.crash()

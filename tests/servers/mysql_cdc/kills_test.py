@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Mirrors into PostgreSQL and into a MySQL server under load, through kills and a crash of the source. SLUICE_TEST_SEED repeats the statements."""
+"""Mirrors into PostgreSQL and into a MySQL server under load, through cuts, kills and a crash of the source. SLUICE_TEST_SEED repeats the statements."""
 import contextlib
 import random
 import threading
@@ -65,7 +65,7 @@ class Kills(CaptureCase):
     def test_twenty_kills_and_a_server_restart(self):
         seed = choose_seed()
         chance = random.Random(seed)
-        job = self.job(SCHEMA, snapshot_chunk_rows=20)
+        job = self.job(SCHEMA, snapshot_chunk_rows=20).use_unreliable_network(chance)
 
         def progress():
             applied = sum(partition["committed_next"] or 0 for partition in job.daemon.status(job.sink_key)["partitions"])
@@ -89,6 +89,9 @@ class Kills(CaptureCase):
                     flows()
                     job.source.server.stop()
                     job.source.server.start()
+                if kill % 3 == 0:
+                    flows()
+                    job.network.cut()
                 flows()
                 job.crash()
             flows()

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from tests.servers.postgres.database import Database, difference
 from tests.support.connector_files import connector_file
 from tests.support.daemon import UNAVAILABLE, Daemon
+from tests.support.unreliable_network import UnreliableNetwork
 from tests.support.waiting import Timeout, wait_for
 
 PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 60))
@@ -63,6 +64,12 @@ class MirrorJob(contextlib.ExitStack):
         names = self.source("SELECT schemaname || '.' || tablename FROM pg_tables WHERE schemaname !~ '^(pg_|information_schema)'")
         named = [f'topic = "{name}"' for name, in names if re.fullmatch(r"[a-z0-9_.]+", name)]
         return '\n[[streams]]\nstream = "db"\n'.join([*named, 'topic_pattern = "*.*"'])
+
+    def use_unreliable_network(self, chance):
+        """Call it before the first start, since a mirror remembers its servers."""
+        self.network = self.enter_context(UnreliableNetwork(chance))
+        self.capture, self.sink = self.network.source.reroute(self.capture), self.network.target.reroute(self.sink)
+        return self
 
     def start(self):
         self.daemon.deploy_all(self.files())

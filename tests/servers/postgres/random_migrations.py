@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Applies random changes, migrations and kills to a mirror. Afterwards each table must be equal, or held with a cure that works.
+"""Applies random changes, migrations, cuts and kills to a mirror. Afterwards each table must be equal, or held with a cure that works.
 
 A seed fixes the settings and the statements, but not their timing relative to the daemon.
 """
@@ -50,6 +50,10 @@ class Run:
         self.note("kill -9 and start")
         self.job.crash()
 
+    def cut(self):
+        self.note("cut a pipeline to each server")
+        self.job.network.plan_cuts(among=20)
+
     def stop_or_start(self):
         if self.job.daemon.running():
             self.note("kill -9")
@@ -66,15 +70,16 @@ class Run:
 
     def play(self, steps):
         self.workload.create_schema()
-        self.job.start()
+        self.job.use_unreliable_network(self.chance).start()
         self.job.wait(lambda: self.job.act("position"), "the source to start")
         if self.chance.random() < 0.7:
             self.catch_up()
         weights = {self.workload.change: 25, self.changes: 20, self.workload.migrate: 22, self.migrations: 8, self.request_snapshot: 6,
-                   self.kill: 4, self.stop_or_start: 4, self.catch_up: 8}
+                   self.kill: 4, self.cut: 8, self.stop_or_start: 4, self.catch_up: 8}
         for step in self.chance.choices(list(weights), list(weights.values()), k=steps):
             step()
         self.catch_up()
+        self.job.network.cancel_cuts()
 
     def wait_until_equal_or_held(self):
         """Returns the complaints about the tables that differ. The source notices a migration of an idle table only after a while."""

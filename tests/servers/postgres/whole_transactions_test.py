@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """With `whole_transactions`, pgbench's balances agree in every read of the mirror."""
 import contextlib
+import random
 import subprocess
 
 from tests.servers.postgres.database import repeating
@@ -8,6 +9,7 @@ from tests.servers.postgres.mirror_case import MirrorCase
 from tests.support.command_line import main
 from tests.support.postgres_mirror import TABLES
 from tests.support.postgres_server import program
+from tests.support.seed import choose_seed
 
 ACCOUNTS = 2000
 # pgbench's own transaction, on fewer accounts than its smallest scale has.
@@ -31,7 +33,7 @@ class Balances(MirrorCase):
     whole_transactions = True
 
     def setUp(self):
-        job = self.bank = self.job("SELECT", TABLES, snapshot_chunk_rows=100)
+        job = self.bank = self.job("SELECT", TABLES, snapshot_chunk_rows=100).use_unreliable_network(random.Random(choose_seed()))
         job.source.server.run("pgbench", "-i", "-I", "dtp", job.name)
         job.source(f"""ALTER TABLE pgbench_history REPLICA IDENTITY FULL; INSERT INTO pgbench_branches VALUES (1, 0);
                        INSERT INTO pgbench_tellers SELECT generate_series(1, 10), 1, 0;
@@ -70,6 +72,12 @@ class Balances(MirrorCase):
         with self.audited_under_load() as job:
             for _ in range(5):
                 job.crash()
+                self.advances()
+
+    def test_through_cut_pipelines(self):
+        with self.audited_under_load() as job:
+            for _ in range(5):
+                job.network.cut()
                 self.advances()
 
     def test_through_requested_snapshots(self):
