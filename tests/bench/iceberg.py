@@ -55,8 +55,12 @@ print([len(rows), sum(zlib.crc32(",".join(map(str, row)).encode()) for row in zi
 """
 
 
-def run_script(script: str, namespace: str, *arguments: str) -> bytes:
-    return subprocess.check_output([PYTHON, "-c", script, json.dumps(shared_catalog().settings(namespace)), *arguments])
+def direct(addresses: Any) -> Any:
+    return addresses
+
+
+def run_script(script: str, namespace: str, *arguments: str, route: Callable[[Any], Any] = direct) -> bytes:
+    return subprocess.check_output([PYTHON, "-c", script, json.dumps(route(shared_catalog().settings(namespace))), *arguments])
 
 
 class Mirror(contextlib.ExitStack):
@@ -70,13 +74,13 @@ class Mirror(contextlib.ExitStack):
         self.daemon = self.enter_context(Daemon(build))
         self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + f'python = "{PYTHON}"\n')
 
-    def start(self, options: str = "") -> None:
+    def start(self, options: str = "", route: Callable[[Any], Any] = direct) -> None:
         if self.daemon.running():
             self.daemon.stop()
-        self.daemon.deploy_all({
+        self.daemon.deploy_all(route({
             "capture": connector_file("capture", "postgres_cdc_source", 'topic = "capture"', connection=self.source.uri(), slot=self.name,
                                       tables=["public.orders"]),
-            "lake": connector_file("lake", "iceberg_sink", 'topic = "public.orders"', options, mode="cdc", **shared_catalog().settings(self.name))})
+            "lake": connector_file("lake", "iceberg_sink", 'topic = "public.orders"', options, mode="cdc", **shared_catalog().settings(self.name))}))
         self.daemon.spawn()
         self.wait_for_rows(0.2)
 

@@ -5,7 +5,6 @@ Needs /usr/bin/python3 and pgcopydb. tests/bench/README.md describes the method.
 """
 import argparse
 import os
-import re
 import signal
 import subprocess
 import time
@@ -37,8 +36,7 @@ class Servers:
 
     def check(self) -> None:
         def state(server: Postgres) -> tuple[str, ...]:
-            schema = re.sub(r"(?m)^\\.*", "", server.run("pg_dump", "--schema-only", "shop"))
-            return schema, server.digest("shop", "orders"), server.digest("shop", "customers")
+            return data.schema(server, "shop"), server.digest("shop", "orders"), server.digest("shop", "customers")
 
         data.require_equal(state(self.target), state(self.source))
 

@@ -16,7 +16,7 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.jobs import SAMPLE_LOG
-from tests.bench.tables import copies, files, lake, mirrors
+from tests.bench.tables import copies, files, lake, mirrors, small_tables
 from tests.bench.tables.costs import Cost
 from tests.bench.tables.testbed import PEER_PYTHON, Testbed
 
@@ -30,6 +30,7 @@ class Job:
     aim: float
     run: Callable[[Testbed, bool], Cost]  # runs the peer if the flag is set
     peer_program: str = ""
+    has_server: bool = True
 
 
 JOBS = {
@@ -37,16 +38,19 @@ JOBS = {
     "postgres-postgres": Job("PostgreSQL to PostgreSQL", "`pg_dump` into `psql`", 1.2, partial(copies.postgres_to_postgres, "orders")),
     "rich-types": Job("PostgreSQL to PostgreSQL, with `jsonb`, an enum, an array and `bytea`", "`pg_dump` into `psql`", 1.2,
                       partial(copies.postgres_to_postgres, "documents")),
+    "small-copy": Job("Many small tables", "`pg_dump` into `psql`", 1.5, partial(small_tables.copy, False)),
+    "small-move": Job("Many small tables, with their schema", "pgcopydb", 1, partial(small_tables.copy, True), "pgcopydb"),
     "first-copy": Job("Mirror, first copy", "a subscription", 1.2, mirrors.first_copy),
     "backlog": Job("Mirror, backlog", "a subscription", 1.1, mirrors.backlog),
     "mariadb-postgres": Job("MariaDB to PostgreSQL", "pgloader", 4, copies.mariadb_to_postgres, "pgloader"),
     "postgres-parquet": Job("PostgreSQL to Parquet", "ADBC and pyarrow", 1, copies.postgres_to_parquet),
-    "csv-parquet": Job("CSV to Parquet", "DuckDB", 0.6, copies.csv_to_parquet),
+    "csv-parquet": Job("CSV to Parquet", "DuckDB", 0.6, copies.csv_to_parquet, has_server=False),
     "iceberg": Job("Iceberg, first load", "pyiceberg", 0.5, lake.first_load),
-    "lines": Job("Log lines, file to file", "Fluent Bit, synced", 4, files.log_lines, "fluent-bit"),
+    "lines": Job("Log lines, file to file", "Fluent Bit, synced", 4, files.log_lines, "fluent-bit", has_server=False),
     "job-csv": Job("CSV to PostgreSQL, as a job", BASELINE, 1, partial(copies.job_to_postgres, "csv")),
     "job-lines": Job("JSON lines to PostgreSQL, as a job", BASELINE, 1, partial(copies.job_to_postgres, "lines")),
-    **{f"transform-{kind}-{place}": Job(f"{title} to a file, with a transform in the {place}", BASELINE, 1, partial(files.transformed, kind, place))
+    **{f"transform-{kind}-{place}": Job(f"{title} to a file, with a transform in the {place}", BASELINE, 1, partial(files.transformed, kind, place),
+                                        has_server=kind == "postgres")
        for kind, title in (("csv", "CSV"), ("postgres", "PostgreSQL"), ("lines", "JSON lines")) for place in ("source", "sink")}}
 
 
@@ -58,7 +62,7 @@ def cpu(runs: list[Cost]) -> str:
     return " + ".join(f"{median(getattr(run, part) * 1e6 / run.rows for run in runs):.1f}" for part in ("tool_cpu", "source_cpu", "target_cpu"))
 
 
-def report(job: Job, ours: list[Cost], theirs: list[Cost]) -> None:
+def report(job: Job, round_trip_ms: float, ours: list[Cost], theirs: list[Cost]) -> None:
     children = max(run.children_mib for run in ours)
     memory = f"{max(run.peak_mib for run in ours):.0f} MiB" + (f", and {children:.0f} MiB in child processes" if children else "")
     comparison = ["not run", "", "", ""]
@@ -66,7 +70,7 @@ def report(job: Job, ours: list[Cost], theirs: list[Cost]) -> None:
         ratios = [peer.seconds / own.seconds for own, peer in zip(ours, theirs, strict=True)]
         spread = f" ({min(ratios):.2f} to {max(ratios):.2f})" if len(ratios) > 1 else ""
         comparison = [rate(theirs), cpu(theirs), f"{median(ratios):.2f}{spread}", f"{job.aim}: {'met' if median(ratios) >= job.aim else 'missed'}"]
-    print("|", " | ".join([job.title, rate(ours), cpu(ours), memory, job.peer, *comparison]), "|", flush=True)
+    print("|", " | ".join([job.title, f"{round_trip_ms:g} ms", rate(ours), cpu(ours), memory, job.peer, *comparison]), "|", flush=True)
 
 
 def run_once(bed: Testbed, job: Job, is_peer: bool) -> Cost:
@@ -86,7 +90,7 @@ def run_job(bed: Testbed, job: Job) -> None:
             runs[is_peer].append(cost)
             print(f"{job.title}, {job.peer if is_peer else 'Sluice'}: {cost.seconds:.2f} s, CPU {cpu([cost])}", file=sys.stderr)
         turns.reverse()
-    report(job, runs[False], runs[True])
+    report(job, bed.proxy.round_trip_ms, runs[False], runs[True])
 
 
 def installation(text: str) -> Path:
@@ -102,6 +106,8 @@ def main() -> None:
     parser.add_argument("--against-baseline", action="store_true", help="make the baseline the peer of every job")
     parser.add_argument("--jobs", nargs="+", default=["*"], metavar="JOB", help="names, or patterns such as 'transform-*'")
     parser.add_argument("--rows", type=int, default=1_000_000)
+    parser.add_argument("--tables", type=int, default=100, help="the number of small tables")
+    parser.add_argument("--rtt", type=float, nargs="+", default=[0, 1, 20], metavar="MS", help="the times of a round trip to each server")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--alone", action="store_true", help="leave out the peers, to measure memory or to profile")
     parser.add_argument("--logs", nargs="+", type=Path, default=[SAMPLE_LOG], help="UTF-8 log files, repeated to make the input of `lines`")
@@ -121,11 +127,12 @@ def main() -> None:
     if (parquet := options.build.parent / "parquet/prefix/lib/sluice/lib").is_dir():  # from tests/servers/parquet/install.sh
         os.environ.setdefault("LD_LIBRARY_PATH", str(parquet))
 
-    print("| Job | Rows/s | CPU s per million: tool + source + target | Peak memory | Peer | Its rows/s | Its CPU s | Rate / peer | Aim |")
-    print("|---" * 9 + "|", flush=True)
+    print("| Job | Round trip | Rows/s | CPU s per million: tool + source + target | Peak memory | Peer | Its rows/s | Its CPU s | Rate / peer | Aim |")
+    print("|---" * 10 + "|", flush=True)
     with Testbed(options) as bed:
         for job in jobs:
-            run_job(bed, job)
+            for bed.proxy.round_trip_ms in options.rtt if job.has_server else [0]:
+                run_job(bed, job)
 
 
 if __name__ == "__main__":

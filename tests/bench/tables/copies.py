@@ -25,6 +25,10 @@ def sluice_copy(bed: Testbed, source: str | Path, destination: str) -> list[str]
     return [str(bed.build / "bin/sluice"), "copy", str(source), destination]
 
 
+def dump_into_psql(source: str, target: str, options: str = "") -> list[str]:
+    return ["sh", "-c", f"{program('pg_dump')} {options} {source} | {program('psql')} -X -v ON_ERROR_STOP=1 {target}"]
+
+
 def csv_to_postgres(bed: Testbed, is_peer: bool) -> Cost:
     with bed.empty_target() as target:
         peer = [program("psql"), "-X", target.uri(), "-c", data.create("orders"), "-c", f"\\copy orders FROM '{bed.csv}' CSV HEADER"]
@@ -38,7 +42,7 @@ def job_to_postgres(kind: str, bed: Testbed, _is_peer: bool) -> Cost:
     with bed.empty_target() as target, scratch() as directory:
         job = directory / "orders.toml"
         job.write_text(bed.edition + job_section("source", "file_source", paths=[str(bed.csv if kind == "csv" else bed.json_lines)])
-                       + job_section("sink", "postgres_sink", connection=target.uri()))
+                       + job_section("sink", "postgres_sink", connection=bed.distant(target.uri())))
         cost = bed.run([bed.build / "bin/sluice", "run", job, "--until-drained", "--strict"], target=[bed.target])
         data.require_equal(data.digest(target, "orders"), bed.digests["orders"])
     return cost
@@ -47,7 +51,7 @@ def job_to_postgres(kind: str, bed: Testbed, _is_peer: bool) -> Cost:
 def postgres_to_postgres(table: str, bed: Testbed, is_peer: bool) -> Cost:
     source = bed.source_uri(table)
     with bed.empty_target() as target, Database(bed.source, table).session() as original:
-        peer = ["sh", "-c", f"{program('pg_dump')} --table {table} {source} | {program('psql')} -X -v ON_ERROR_STOP=1 {target.uri()}"]
+        peer = dump_into_psql(source, target.uri(), f"--table {table}")
         cost = bed.run(peer if is_peer else sluice_copy(bed, source, target.uri()), [bed.source], [bed.target])
         data.require_equal((data.digest(target, table), target.columns(table), target.key(table)), (bed.digests[table], original.columns(table), ["id"]))
     return cost

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The benchmark's tables. Each column has a type, and an expression of the row number `n`."""
+import re
+
 from tests.servers.postgres.database import Database
+from tests.support.postgres_server import Postgres
 
 TYPES = "CREATE TYPE stage AS ENUM ('new', 'paid', 'sent')"
 ORDERS = {
@@ -42,10 +45,14 @@ def insert(table: str, first: object, last: object) -> str:
 
 def digest(database: Database, table: str) -> object:
     """The row count and a checksum of all values. Tools choose different schemas and types, and an enum's hash depends on its database."""
-    schema = database.value(f"SELECT schemaname FROM pg_tables WHERE tablename = '{table}'")
+    namespace = database.value(f"SELECT schemaname FROM pg_tables WHERE tablename = '{table}'")
     portable = {"boolean": "integer", "stage": "text"}
     values = ", ".join(f"{name}::{portable.get(kind, kind)}" for name, (kind, _) in TABLES[table].items())
-    return database(f"SELECT count(*), sum(hash_record_extended(ROW({values}), 0)) FROM {schema}.{table}")
+    return database(f"SELECT count(*), sum(hash_record_extended(ROW({values}), 0)) FROM {namespace}.{table}")
+
+
+def schema(server: Postgres, database: str) -> str:
+    return re.sub(r"(?m)^\\.*", "", server.run("pg_dump", "--schema-only", database))
 
 
 def require_equal(found: object, expected: object) -> None:

@@ -32,8 +32,8 @@ def log_lines(bed: Testbed, is_peer: bool) -> Cost:
 
 def source_file(bed: Testbed, kind: str, steps: str) -> str:
     if kind == "postgres":
-        return connector_file("in", "postgres_cdc_source", 'topic = "capture"', steps, connection=bed.source_uri("orders"), tables=["public.orders"],
-                              snapshot_only=True)
+        return connector_file("in", "postgres_cdc_source", 'topic = "capture"', steps, connection=bed.distant(bed.source_uri("orders")),
+                              tables=["public.orders"], snapshot_only=True)
     settings = {"paths": [str(bed.csv)], "format": "csv", "csv.infer_types": True} if kind == "csv" else {"paths": [str(bed.json_lines)]}
     return connector_file("in", "file_source", 'topic = "public.orders"', steps, **settings)
 

@@ -15,9 +15,9 @@ def first_load(bed: Testbed, is_peer: bool) -> Cost:
     with iceberg.Mirror(bed.build, bed.source, f"load_{secrets.token_hex(4)}", bed.rows) as mirror:
         with measure(bed.rows, [bed.source], [catalog, catalog.minio], mirror.daemon) as cost:
             if is_peer:
-                iceberg.run_script(iceberg.PEER, mirror.name, program("psql"), mirror.source.uri())
+                iceberg.run_script(iceberg.PEER, mirror.name, program("psql"), bed.distant(mirror.source.uri()), route=bed.distant)
             else:
-                mirror.start()
+                mirror.start(route=bed.distant)
         if is_peer:
             require_equal(int(mirror.table.snapshot()["summary"]["total-records"]), bed.rows)
         else:

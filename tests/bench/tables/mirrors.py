@@ -31,12 +31,12 @@ class JobFile(Side):
 
     def __init__(self, source: Database, bed: Testbed, daemon: Daemon) -> None:
         super().__init__(source, bed.target)
-        self.daemon, self.edition = daemon, bed.edition
+        self.daemon, self.bed = daemon, bed
 
     def create(self) -> None:
         self.target.create()
-        self.daemon.deploy("orders", self.edition + job_section("source", "postgres_cdc_source", connection=self.source.uri())
-                           + job_section("sink", "postgres_sink", connection=self.target.uri()))
+        self.daemon.deploy("orders", self.bed.edition + job_section("source", "postgres_cdc_source", connection=self.bed.distant(self.source.uri()))
+                           + job_section("sink", "postgres_sink", connection=self.bed.distant(self.target.uri())))
 
     def start(self) -> None:
         self.daemon.spawn()
@@ -62,6 +62,8 @@ def new_mirror(bed: Testbed, is_peer: bool) -> Iterator[Side]:
     with Daemon(bed.build) as daemon:
         side = OrdersSubscription(source, bed.target) if is_peer else JobFile(source, bed, daemon)
         side.create()
+        if is_peer:
+            side.target(f"ALTER SUBSCRIPTION {side.name} CONNECTION '{bed.distant(source.uri())}'")
         yield side
     side.drop()
     source.drop()

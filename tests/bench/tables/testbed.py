@@ -7,11 +7,13 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from functools import cached_property
 from pathlib import Path
+from typing import Any
 
 from tests.bench.jobs import scratch
 from tests.bench.tables import data
 from tests.bench.tables.costs import Cost, Service, measure
 from tests.servers.postgres.database import Database
+from tests.support.faulty_proxy import FaultyProxy
 from tests.support.mysql_server import CACHE, MysqlServer
 from tests.support.postgres_server import Postgres
 
@@ -35,6 +37,11 @@ class Testbed(contextlib.ExitStack):
         self.build = self.as_build(options.build)
         self.edition = "edition = 3\n"  # the first line of a job file
         self.digests: dict[str, object] = {}
+        self.proxy = self.enter_context(FaultyProxy(chunk_bytes=1 << 18))
+
+    def distant(self, addresses: Any) -> Any:
+        """A URL or settings for the measured tool. Without a delay they bypass the proxy, which needs CPU time."""
+        return self.proxy.reroute(addresses) if self.proxy.round_trip_ms else addresses
 
     def as_build(self, path: Path) -> Path:
         """Gives an installed prefix the layout of a build directory."""
@@ -102,7 +109,8 @@ class Testbed(contextlib.ExitStack):
         database.drop()
 
     def run(self, command: Sequence[str | Path], source: Sequence[Service] = (), target: Sequence[Service] = ()) -> Cost:
-        """GNU time reads the memory, because a direct child would inherit this process's peak."""
+        """Makes the command's servers distant. GNU time reads the memory, because a direct child would inherit this process's peak."""
+        command = [self.distant(word) for word in command]
         with scratch() as work:
             with measure(self.rows, source, target) as cost:
                 done = subprocess.run(["/usr/bin/time", "--format=%M", "--output=peak", *command], cwd=work, capture_output=True, text=True,
