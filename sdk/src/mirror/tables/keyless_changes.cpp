@@ -7,6 +7,8 @@
 #include <span>
 #include <string_view>
 
+#include <sluice/compare/value_form.hpp>
+
 #include "row_selector.hpp"
 
 namespace sluice::mirror {
@@ -37,7 +39,13 @@ class RowSignatures {
     std::string text;
     for (const Field& field : fields_.fields()) {
       text.append(field.name).push_back(':');
-      field.typed != nullptr ? values::append_json(*field.typed, values::JsonStyle::kEvent, text) : field.value.append_json(text);
+      if (field.typed == nullptr) {
+        field.value.append_json(text);
+      } else if (field.typed->kind == TypeKind::kDecimal) {
+        compare::append_canonical(compare::Form::kNumber, field.typed->text, text);  // a target may drop trailing zeros
+      } else {
+        values::append_json(*field.typed, values::JsonStyle::kEvent, text);
+      }
       text += ',';
     }
     return text;
@@ -63,23 +71,28 @@ void read_wanted_rows(std::map<std::string, WantedRows> wanted, RowSignatures& s
                       const std::function<RowPage(const RowQuery&)>& read) {
   std::set<std::string> taken;
   JsonDocument document;
+  std::size_t unrecognized = 0;  // the first of `wanted`, which the target may spell differently, so that each needs its own read
   while (!wanted.empty()) {
     std::vector<std::vector<Field>> matches;
     std::size_t limit = 0;
-    for (auto next = wanted.begin(); next != wanted.end() && matches.size() < kMatchesPerRead; ++next) {
+    for (auto next = wanted.begin(); next != wanted.end() && matches.size() < (unrecognized > 0 ? 1 : kMatchesPerRead); ++next) {
       matches.push_back(next->second.match);
       limit += next->second.count;
     }
+    const std::string first = wanted.begin()->first;
     const std::size_t taken_before = taken.size();
     const RowPage page = read({.matches = matches, .limit = limit});
     for (const StoredRow& row : page.rows) {
-      const auto found = wanted.find(signatures.of(fields_of(document.parse(row.values))));
+      const auto found = wanted.find(matches.size() == 1 ? first : signatures.of(fields_of(document.parse(row.values))));
       if (found == wanted.end() || !taken.insert(row.id).second) continue;
       *found->second.ids.front() = row.id;
       found->second.ids.pop_front();
       if (found->second.ids.empty()) wanted.erase(found);
     }
-    if (taken.size() == taken_before) return;
+    if (unrecognized > 0) --unrecognized;
+    if (taken.size() > taken_before) continue;
+    if (matches.size() == 1) return;
+    unrecognized = matches.size();
   }
 }
 
