@@ -108,6 +108,16 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.deliver([{"key": str(n), "payload": json.dumps({"n": n if n % 300 else 2})} for n in range(300, 1000)])
         self.assertEqual((len(self.read()), self.dead_lettered()), (5 + 697, 3 + 3))
 
+    def test_alternating_deletes_find_the_ids_that_the_server_finds_equal(self):
+        settings = self.create() | {"mode": "upsert"}
+        self.db.create_collection("collated", collation={"locale": "en", "strength": 2})
+        for collection, put, deleted in (("t", "a%d", "a%d"), ("t", '{"id": %d.0}', '{"id": %d}'), ("collated", "A%d", "a%d")):
+            self.connect(settings | {"collection": collection})
+            pairs = [({"key": put % n, "payload": "{}"}, {"key": deleted % n, "payload": None}) for n in range(20)]
+            self.daemon.produce([*(record for pair in pairs for record in pair), {"key": put % 0, "payload": '{"last": 1}'}])
+            self.wait(lambda collection=collection: self.db[collection].find_one({"last": 1}), "the last document")
+            self.assertEqual(self.db[collection].delete_many({}).deleted_count, 1)
+
     def test_a_value_that_an_index_cannot_hold_is_rejected_alone(self):
         self.connect(self.create())
         for index in ([("flat", "2d")], [("nested.at", "2d")], [("round", "2dsphere")], [("hash", "hashed")], [("any.$**", 1), ("one", 1)]):

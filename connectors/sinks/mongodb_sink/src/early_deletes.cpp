@@ -2,9 +2,10 @@
 #include "early_deletes.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
-#include <memory>
 #include <set>
+#include <string_view>
 #include <utility>
 
 namespace sluice::mongodb_sink {
@@ -21,10 +22,35 @@ bool depends_only_on_id(const Operation& operation) {
   return action == Action::kInsert || action == Action::kReplace || action == Action::kMerge || action == Action::kDelete;
 }
 
-// Like the server, it ignores the width of an integer. Empty if the id has no JSON form.
-std::string comparable_id(const Operation& operation) {
-  const std::unique_ptr<char, void (*)(void*)> json(bson_as_relaxed_extended_json(same_id(operation.document).get(), nullptr), bson_free);
-  return json ? json.get() : "";
+// Gives values the same text exactly if the server finds them equal without a collation. Returns false if it cannot, as for a fraction.
+bool append_comparable(const bson_iter_t& value, std::string& out) {
+  const bson_type_t type = bson_iter_type(&value);
+  if (bson_iter_t member; bson_iter_recurse(&value, &member)) {
+    out += type == BSON_TYPE_ARRAY ? '[' : '{';
+    while (bson_iter_next(&member)) {
+      out.append(",").append(bson_iter_key(&member)).push_back('\0');
+      if (!append_comparable(member, out)) return false;
+    }
+    out += '}';
+  } else if (type == BSON_TYPE_INT32 || type == BSON_TYPE_INT64) {
+    out += std::to_string(bson_iter_as_int64(&value));
+  } else if (bson_decimal128_t decimal; bson_iter_decimal128(&value, &decimal)) {
+    std::array<char, BSON_DECIMAL128_STRING> buffer{};
+    bson_decimal128_to_string(&decimal, buffer.data());
+    const std::string_view text(buffer.data());
+    out += text;
+    return text != "-0" && text.find_first_not_of("-0123456789") == std::string_view::npos;
+  } else {
+    const Document alone;
+    bson_append_iter(alone.get(), "", 0, &value);
+    out.append("=").append(reinterpret_cast<const char*>(bson_get_data(alone.get())), alone.get()->len);
+  }
+  return type != BSON_TYPE_DOUBLE && type != BSON_TYPE_SYMBOL;
+}
+
+bool may_have_collation(Client& client, const std::string& collection) {
+  const Document reply = client.try_command(list_request(collection, /*with_options=*/true));
+  return reply.integer("code").has_value() || reply.child("cursor.firstBatch.0.options.collation").has_value();
 }
 
 }  // namespace
@@ -33,12 +59,13 @@ void send_deletes_early(Client& client, const std::string& collection, std::vect
   std::size_t commands = 1;
   for (std::size_t i = 1; i < operations.size(); ++i) commands += is_delete(operations[i]) == is_delete(operations[i - 1]) ? 0U : 1U;
   if (commands <= kCommandsInOrderMax || !std::ranges::all_of(operations, depends_only_on_id)) return;
+  if (may_have_collation(client, collection)) return;
   const BulkHandle bulk = client.new_bulk(collection);
   std::set<std::string> deleted;
   std::vector<bool> remains(operations.size());
   for (std::size_t i = operations.size(); i-- > 0;) {
-    const std::string id = comparable_id(operations[i]);
-    if (id.empty()) return;
+    std::string id;
+    if (bson_iter_t value; !bson_iter_init_find(&value, operations[i].document.get(), "_id") || !append_comparable(value, id)) return;
     if (is_delete(operations[i]) && deleted.insert(id).second) append_operation(bulk, Action::kDelete, operations[i].document);
     remains[i] = !deleted.contains(id);
   }
