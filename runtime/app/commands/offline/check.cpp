@@ -15,6 +15,7 @@
 #include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/cached_schemas.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/config/validate.hpp"
@@ -62,17 +63,19 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
                        const std::vector<std::filesystem::path>& further_jobs) {
   std::shared_ptr<plugin::PluginCatalog> plugins;
   config::DaemonConfig loaded;
+  config::SchemaSource schemas;
   EndReader ends;
   const auto make_schemas = [&](const config::DaemonConfig& daemon) {
     loaded = daemon;
     plugins = make_plugin_catalog(daemon, {});
-    return ends.recording(schemas_of(plugins));
+    schemas = config::cached_schemas(schemas_of(plugins));
+    return ends.recording(schemas);
   };
   ExistingTopics topics;
   json::array expansion;
   std::vector<config::ConnectorConfig> connectors;
   const auto check_one = [&](const config::ConnectorConfig& connector) {
-    if (expand) expansion.push_back(describe_expansion(connector, schemas_of(plugins)));
+    if (expand) expansion.push_back(describe_expansion(connector, schemas));
     connectors.push_back(connector);
     auto findings = check_connector(connector, *plugins);
     std::ranges::move(topics.compare(loaded, connector), std::back_inserter(findings));

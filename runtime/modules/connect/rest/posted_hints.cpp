@@ -1,12 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/connect/rest/posted_hints.hpp"
 
-#include <map>
-#include <memory>
-#include <mutex>
-
 #include <boost/json.hpp>
 
+#include "runtime/config/cached_schemas.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/modules/connect/rest/control.hpp"
@@ -37,19 +34,8 @@ void translate_status_messages(json::value& status, const Properties& config, co
 
 // Inspecting a Python plugin starts a process, which is too slow for every status request. Failures are not cached.
 config::SchemaSource cached_plugin_schemas(const definitions::Service& definitions) {
-  struct Cache {
-    std::mutex mutex;
-    std::map<std::string, std::vector<config::PluginConnector>> by_plugin;
-  };
-  return [&definitions, cache = std::make_shared<Cache>()](const std::string& plugin,
-                                                           const std::string& pin) -> Result<std::vector<config::PluginConnector>> {
-    std::unique_lock lock(cache->mutex);
-    if (const auto known = cache->by_plugin.find(plugin); known != cache->by_plugin.end()) return known->second;
-    lock.unlock();
-    SLUICE_TRY(auto offered, definitions.schemas()(plugin, pin));
-    lock.lock();
-    return cache->by_plugin[plugin] = std::move(offered);
-  };
+  return config::cached_schemas(
+      [&definitions](const std::string& plugin, const std::string& pin) { return definitions.schemas()(plugin, pin); });
 }
 
 // Returns an empty schema if the plugin does not load.
