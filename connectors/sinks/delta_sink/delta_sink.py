@@ -17,6 +17,7 @@ import sluice
 from sluice.mirror.plain import plain_name
 
 __version__ = sluice.__version__
+SLUICE_CODES = [sluice.Code("delta.schema_changed", sluice.CodeKind.CONFLICT, "Another writer gave a column a different type. Restart the sink.")]
 
 
 class S3Settings(sluice.Settings):
@@ -66,13 +67,16 @@ class Table:
     """A Delta table, which need not exist yet, and the rows that wait for its next commit."""
 
     def __init__(self, url: str, options: dict[str, str]) -> None:
-        import pyarrow
-
         self.url, self.options = url, options
         self.stored: Any = None
         self.pending: list[tuple[str, list[int], Any]] = []  # an application id, the offset of each row, and the rows
         self.refresh()
-        self.schema = pyarrow.schema(self.stored.schema().to_arrow() if self.stored else [])
+        self.schema = self.stored_schema()
+
+    def stored_schema(self) -> Any:
+        import pyarrow
+
+        return pyarrow.schema(self.stored.schema().to_arrow() if self.stored else [])
 
     def refresh(self) -> None:
         import deltalake
@@ -94,6 +98,7 @@ class Table:
         starts = {application: self.next_offset(application) for application in {entry[0] for entry in self.pending}}
         ends = {application: offsets[-1] + 1 for application, offsets, _ in self.pending if offsets[-1] >= starts[application]}
         if ends:
+            self.check_types()
             pieces = [rows.slice(bisect.bisect_left(offsets, starts[application])) for application, offsets, rows in self.pending]
             # Two commits with one application id conflict only if they start from a version, so the table is created empty.
             self.stored = self.stored or deltalake.DeltaTable.create(self.url, self.schema, storage_options=self.options,
@@ -104,6 +109,16 @@ class Table:
         if self.url.startswith("file://"):
             self.sync(Path(unquote(self.url.removeprefix("file://"))))
         self.pending.clear()
+        self.schema = self.stored_schema()
+
+    def check_types(self) -> None:
+        """delta-rs would cast the waiting rows to another writer's types. Only `push` can reject a row, so they must be read again."""
+        ours = {field.name: field.type for field in self.schema}
+        for field in self.stored_schema():
+            if ours.get(field.name, field.type) != field.type:
+                raise sluice.FatalError("delta.schema_changed",
+                                        f"another writer made the column {field.name} of {self.url} {field.type}, not {ours[field.name]}",
+                                        hint="after a restart, the sink reads the uncommitted rows again with the table's types")
 
     def sync(self, folder: Path) -> None:
         """delta-rs does not sync local files."""

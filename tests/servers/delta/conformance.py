@@ -35,6 +35,15 @@ class TestConformance(SinkConformance):
             driver.flush()
         assert self.stored() == ["007", "8"]
 
+    def test_a_column_of_another_writer_does_not_cast_waiting_rows(self):
+        with SinkDriver(DeltaSink, self.config()) as ours, SinkDriver(DeltaSink, self.config()) as other:
+            ours.write([Record({"n": 7}), Record({"n": 1.5})])
+            other.write([Record({"n": 7})])
+            other.flush()
+            with pytest.raises(Exception, match="another writer made the column n"):
+                ours.flush()
+        assert self.stored() == [7]
+
     def test_a_commit_of_an_earlier_owner_is_not_repeated(self, monkeypatch):
         write = deltalake.write_deltalake
         with SinkDriver(DeltaSink, self.config()) as old, SinkDriver(DeltaSink, self.config()) as new:
