@@ -20,6 +20,13 @@ class Sink(SinkCases, unittest.TestCase):
         entries = self.end.server.entries(self.end.name)
         self.assertEqual(entries[2499:], [({"job": TABLE, "filename": str(self.input)}, line) for line in lines[2499:]])
 
+    def test_split_and_whole_records_keep_their_order(self):
+        at, sizes = datetime.now(UTC).isoformat(), [2, 2, 1] + [0] * 9996 + [2, 2, 1]
+        rows = [{"items": [{"id": 2 * n + part, "at": at} for part in range(size)]} for n, size in enumerate(sizes)]
+        self.job(time_field="at", transforms=[{"type": "split", "field": "items"}])
+        self.drain(rows)
+        self.assertEqual([row["id"] for row in self.end.rows()], [item["id"] for row in rows for item in row["items"]])
+
     # github.com/vectordotdev/vector/issues/20706
     def test_a_late_or_long_entry_is_dead_lettered_alone(self):
         now = datetime.now(UTC)

@@ -63,7 +63,9 @@ struct Settings : HttpApiSettings {
 std::int64_t tie_breaker(const Record& record) {
   const sluice_record& abi = record.abi();
   const auto offset = static_cast<std::int64_t>((record.is_redriven() ? abi.origin->offset : abi.offset) % 1'000'000);
-  return (abi.flags & SLUICE_RECORD_IS_PART) == 0 ? offset : (offset % 10'000 * 10'000) + abi.part_index;
+  const std::int64_t part = (abi.flags & SLUICE_RECORD_IS_PART) == 0 ? 0 : abi.part_index;
+  // Each offset has room for 100 parts. Further ones get a range of their own, so that they cannot merge with the next record's lines.
+  return part < 100 ? (offset * 100) + part : 100'000'000 + (offset % 10'000 * 10'000) + part;
 }
 
 class LokiSink final : public ChunkedSink {
