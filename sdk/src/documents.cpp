@@ -48,8 +48,9 @@ void append_document_array(std::string_view text, const Type& list, std::string&
 
 }  // namespace
 
-std::string row_uuid(JsonValue row, std::span<const std::string> key) {
+std::string row_uuid(std::string_view table, JsonValue row, std::span<const std::string> key) {
   std::string name = "sluice-row";
+  append_json_string(table, name);
   for (const std::string& field : key) {
     const JsonValue value = row[field];
     if (!value.exists() || value.is_null())

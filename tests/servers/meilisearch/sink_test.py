@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """meilisearch_sink against the real server."""
+import json
 import unittest
 from unittest.mock import ANY
 
@@ -8,6 +9,7 @@ from tests.servers.sink_cases import SINK, SinkCases
 from tests.support.catalogue import ndjson
 from tests.support.command_line import main
 from tests.support.connector_files import job_section
+from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.waiting import wait_for
 
 
@@ -65,6 +67,34 @@ class Sink(SinkCases, unittest.TestCase):
         self.drain()
         self.assertCountEqual([(row["mail"], row["price"], row["tags"], row["more"]) for row in self.end.rows()],
                               [("a@b.c", 19.9, ["x", "y"], {"a": 1}), ("12", "0.12345678901234567891", [["1"], [None]], None)])
+
+    def test_equal_keys_of_two_tables_stay_apart_in_one_index(self):
+        origin, source = self.from_postgres("id int PRIMARY KEY")
+        origin.sql("INSERT INTO data VALUES (now(), 1)")
+        self.job("".join(source.replace("[source", f"[sources.{name}") for name in ("east", "west")), payload_field="row")
+        self.drain()
+        self.assertEqual([json.loads(row["row"])["id"] for row in self.end.rows()], [1, 1])
+
+    def test_a_wrapped_payload_keeps_its_primary_key(self):
+        self.job(primary_key="sku", payload_field="row")
+        self.drain([{"sku": "a", "n": 1}, {"sku": "a", "n": 2}])
+        self.assertEqual([(row["sku"], json.loads(row["row"])["n"]) for row in self.end.rows()], [("a", 2)])
+
+    def test_a_failed_poll_repeats_the_upload_only_if_the_task_is_gone(self):
+        polls, uploads = [503, 404, 503, 200], []
+
+        class Flaky(QuietHandler):
+            def do_GET(self):
+                self.reply(polls.pop(0) if self.path.endswith("/tasks/1") else 200, '{"status": "succeeded"}')
+
+            def do_POST(self):
+                uploads.append(self.read_body())
+                self.reply(202, '{"taskUid": 1}')
+
+        server = QuietServer(Flaky)
+        self.addCleanup(server.stop)
+        self.job(url=server.url)
+        self.assertEqual((self.dead_letters([{"n": 1}]), polls, len(uploads)), ([], [], 2))
 
 
 if __name__ == "__main__":

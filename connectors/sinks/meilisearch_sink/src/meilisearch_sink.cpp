@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <sluice/change/table_schema.hpp>
@@ -73,7 +74,10 @@ class MeilisearchSink final : public ChunkedSink {
       : ChunkedSink(context, {.max_records = 10'000, .max_bytes = 8 * kMiB}),
         api_(settings, context),
         index_(settings.index_template()),
+        has_index_per_topic_(settings.index.find("{topic}") != std::string::npos ||
+                             settings.index.find("{plain_name}") != std::string::npos),
         configured_key_(settings.primary_key),
+        wraps_payload_(!settings.payload_field.empty()),
         payload_(settings.payload_field, "payload_field") {}
 
   // Unlike /health, this route needs the API key.
@@ -84,18 +88,29 @@ class MeilisearchSink final : public ChunkedSink {
   void push(const Batch& batch, std::span<const Record> records) override {
     std::string index;
     index_.render({.location = batch.origin_of(records.front())}, index);
-    const std::string key = keys_.contains(index) ? keys_[index] : choose_key(index, records.front());
+    if (!keys_.contains(index)) keys_.emplace(index, choose_key(index, records.front()));
     std::string documents;
     for (const Record& record : records) {
       documents += documents.empty() ? '[' : ',';
-      append_document(batch, record, key, documents);
+      append_document(batch, record, index, documents);
     }
-    const JsonResponse task(api_.post("/indexes/" + index + "/documents", documents + ']', {{"primaryKey", key}}), {});
-    await_task(std::string(task.json()["taskUid"].text()));
-    keys_[index] = key;
+    documents += ']';
+    if (task_.index != index || task_.documents != documents) {
+      task_ = {};
+      const JsonResponse queued(api_.post("/indexes/" + index + "/documents", documents, {{"primaryKey", keys_.at(index)}}), {});
+      task_ = {.index = index,
+               .documents = std::move(documents),
+               .uid = std::string(queued.json()["taskUid"].text()),
+               .enqueued_at = std::string(queued.json()["enqueuedAt"].text())};
+    }
+    await_task();
   }
 
  private:
+  struct Task {
+    std::string index, documents, uid, enqueued_at;
+  };
+
   // Meilisearch's own guess fails if several fields end in "id", and merges records if the only one is not unique.
   std::string choose_key(const std::string& index, const Record& first) {
     if (const HttpResult& result = api_.send({.url = "/indexes/" + index}); result.status != 404) {
@@ -109,38 +124,59 @@ class MeilisearchSink final : public ChunkedSink {
     }
     if (!configured_key_.empty()) return configured_key_;
     const TableSchema* table = schemas_.read(first);
-    if (table == nullptr) return kOwnKey;
+    if (table == nullptr || !has_index_per_topic_) return kOwnKey;
     const std::vector<std::string> key = key_names(table->columns);
     const bool is_valid_id =
-        key.size() == 1 && (table->find(key[0])->type.kind == TypeKind::kUuid || payload_.read(first)[key[0]].as_int64());
+        key.size() == 1 && (table->find(key[0])->type.kind == TypeKind::kUuid || fields_.read(first)[key[0]].as_int64());
     return is_valid_id ? key[0] : kOwnKey;
   }
 
-  void append_document(const Batch& batch, const Record& record, const std::string& key, std::string& out) {
+  void append_document(const Batch& batch, const Record& record, const std::string& index, std::string& out) {
+    const std::string& key = keys_.at(index);
     const JsonValue row = payload_.read(record);
     const TableSchema* table = schemas_.read(record);
+    const std::vector<std::string> names = table != nullptr ? key_names(table->columns) : std::vector<std::string>();
+    const std::string origin = table != nullptr ? std::string(batch.origin_of(record).topic) + '/' + table->name : "";
+    if (!names.empty() && key != kOwnKey && configured_key_.empty() && owners_.try_emplace(index, origin).first->second != origin) {
+      throw ConfigError("/index", "rows of " + owners_[index] + " and " + origin + " would replace each other in the index " + index,
+                        "choose a new `index`, or set `primary_key` if " + key + " is unique across the tables");
+    }
     out += '{';
     if (!row[key].exists()) {
-      if (key != kOwnKey) throw RecordError("meilisearch.rejected", "the record lacks " + key + ", the primary key of the index");
-      const std::vector<std::string> fields = table != nullptr ? key_names(table->columns) : std::vector<std::string>();
-      out += '"' + key + "\":\"" + (fields.empty() ? dedup_uuid(batch, record) : row_uuid(row, fields)) + "\",";
+      const JsonValue fields = wraps_payload_ && (key != kOwnKey || !names.empty()) ? fields_.read(record) : row;
+      if (fields[key].exists()) {
+        append_json_string(key, out);
+        fields[key].append_json(out += ':');
+      } else if (key == kOwnKey) {
+        out += '"' + key + "\":\"" + (names.empty() ? dedup_uuid(batch, record) : row_uuid(origin, fields, names)) + '"';
+      } else {
+        throw RecordError("meilisearch.rejected", "the record lacks " + key + ", the primary key of the index");
+      }
+      out += ',';
     }
     for (const JsonValue member : row) {
-      append_document_member(member, table, out);
+      append_document_member(member, wraps_payload_ ? nullptr : table, out);
       out += ',';
     }
     out.back() = '}';
   }
 
   // 202 only means that the task is queued. There is no time limit, because a second request would wait behind the first.
-  void await_task(const std::string& uid) {
+  void await_task() {
     for (Duration pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause)) {
       context().wait_until_ns(time_after_ns(context().monotonic_ns(), pause));
-      const JsonResponse task = api_.get_json("/tasks/" + url_encode(uid));
+      const HttpResult& result = api_.send({.url = "/tasks/" + url_encode(task_.uid)});
+      if (result.status == 404) break;
+      const JsonResponse task(result, {});
+      if (task.json()["enqueuedAt"].text() != task_.enqueued_at) break;  // a restored server has reused the number
       const std::string_view status = task.json()["status"].text();
+      if (status == "enqueued" || status == "processing") continue;
+      const Task ended = std::exchange(task_, {});
       if (status == "succeeded") return;
-      if (status != "enqueued" && status != "processing") throw_task_error(uid, task.json());
+      keys_.erase(ended.index);  // another writer may have created the index
+      throw_task_error(ended.uid, task.json());
     }
+    throw ConnectorError("meilisearch.task", "Meilisearch no longer has task " + std::exchange(task_, {}).uid);
   }
 
   [[noreturn]] static void throw_task_error(const std::string& uid, JsonValue task) {
@@ -155,10 +191,15 @@ class MeilisearchSink final : public ChunkedSink {
 
   HttpApi api_;
   NameTemplate index_;
+  bool has_index_per_topic_;
   std::string configured_key_;
+  bool wraps_payload_;
   PayloadObject payload_;
+  PayloadObject fields_{"", "payload_field, and use an index without a key field"};
   TableSchemaReader schemas_;
-  std::map<std::string, std::string> keys_;  // the primary key of each index that a task has succeeded in
+  std::map<std::string, std::string> keys_;    // the primary key of each index
+  std::map<std::string, std::string> owners_;  // the table whose key each index uses
+  Task task_;                                  // outlives a failed poll, so that the retry does not upload the documents again
 };
 
 }  // namespace

@@ -4,14 +4,15 @@
 
 #include <span>
 #include <string>
+#include <string_view>
 
 #include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
 
 namespace sluice {
 
-// A version 5 UUID of the values of the fields `key`, for a store that restricts its ids. Throws RecordError if one is missing or null.
-[[nodiscard]] std::string row_uuid(JsonValue row, std::span<const std::string> key);
+// A version 5 UUID of `table` and the fields `key`, for a store that restricts its ids. Throws RecordError if a field is missing or null.
+[[nodiscard]] std::string row_uuid(std::string_view table, JsonValue row, std::span<const std::string> key);
 
 // Appends `"name":value` for a member of a row. A database's arrays, JSON and decimals arrive as text, and become JSON's own values, so
 // that the store can filter them. A decimal stays text unless a double keeps its digits. `table` may be null. Throws RecordError.
