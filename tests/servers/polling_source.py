@@ -40,6 +40,10 @@ class PollingCase(unittest.TestCase):
     def expect_dead_letter(self, text):
         wait_for(lambda: text in self.daemon.output("dlq", "list", "job_source", "--json"), f"a dead letter with {text!r}", interval=0.5)
 
+    def test_refuses_a_request_limit_that_allows_no_page(self):
+        self.deploy(max_requests_per_second=0.05)
+        self.assertIn("must be 0 or at least 0.1", self.daemon.output("check"))
+
     def check_kills(self, write, stored_ids):
         """`write` takes new ids and a random generator. `stored_ids` asks the server."""
         chance, numbers = random.Random(choose_seed()), itertools.count()

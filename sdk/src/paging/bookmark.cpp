@@ -10,6 +10,7 @@
 #include <sluice/json_document.hpp>
 
 #include "listing.hpp"
+#include "token_trail.hpp"
 
 namespace sluice {
 namespace {
@@ -33,18 +34,22 @@ ItemRun repeated_start(std::span<const Item> items, const std::vector<ItemRun>& 
 
 class BookmarkListing final : public detail::Listing {
  public:
-  BookmarkListing(std::uint32_t page_size, detail::FetchPage fetch) : page_size_(page_size), fetch_(std::move(fetch)) {}
+  BookmarkListing(const PagingOptions& options, detail::TokenTrail& trail, detail::FetchPage fetch)
+      : page_size_(options.page_size), limits_empty_pages_(options.empty_pages.has_value()), trail_(trail), fetch_(std::move(fetch)) {}
 
   detail::LoadedPage load(detail::SourcePosition& position) override {
     Page page = fetch_({.page_token = position.mark.page_token, .limit = page_size_});
+    if (page.caught_up) trail_.forget_requests();
+    const bool must_wait = limits_empty_pages_ && trail_.must_wait(page.items.empty() && !page.caught_up);
     if (!page.items.empty()) {
+      trail_.note_page(ItemRun::of(page.items).payloads);
       const ItemRun emitted = repeated_start(page.items, detail::to_bookmark(position.mark).repeats);
       position.mark = detail::to_position({position.mark.page_token, {emitted}});
       page.items.erase(page.items.begin(), page.items.begin() + static_cast<std::ptrdiff_t>(emitted.count));
     }
     next_ = {std::move(page.next_token), std::move(page.repeats)};
     const bool stays = next_.token.empty() || detail::to_position(next_) == position.mark;
-    const bool is_idle = page.caught_up || (page.items.empty() && stays && next_.repeats.empty());
+    const bool is_idle = page.caught_up || must_wait || (page.items.empty() && stays && next_.repeats.empty());
     return {.items = std::move(page.items), .is_idle = is_idle};
   }
 
@@ -61,6 +66,8 @@ class BookmarkListing final : public detail::Listing {
 
  private:
   std::uint32_t page_size_;
+  bool limits_empty_pages_;
+  detail::TokenTrail& trail_;
   detail::FetchPage fetch_;
   Bookmark next_;  // after the loaded page
 };
@@ -140,8 +147,8 @@ PagePosition to_position(const Bookmark& bookmark) {
   return position;
 }
 
-std::unique_ptr<Listing> make_bookmark_listing(std::uint32_t page_size, FetchPage fetch) {
-  return std::make_unique<BookmarkListing>(page_size, std::move(fetch));
+std::unique_ptr<Listing> make_bookmark_listing(const PagingOptions& options, TokenTrail& trail, FetchPage fetch) {
+  return std::make_unique<BookmarkListing>(options, trail, std::move(fetch));
 }
 
 }  // namespace detail

@@ -35,6 +35,12 @@ JsonValue parse_or_repair(std::string_view body, JsonDocument& document) {
 
 }  // namespace
 
+void require_several_requests(double max_requests_per_second) {
+  if (max_requests_per_second <= 0 || max_requests_per_second >= 0.1) return;
+  throw ConfigError("/max_requests_per_second", "must be 0 or at least 0.1, because one page takes several requests",
+                    "raise `poll_interval` to make fewer requests");
+}
+
 std::string response_excerpt(std::string_view body) {
   return detail::body_excerpt(body, kExcerptBytes);
 }

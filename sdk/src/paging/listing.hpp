@@ -63,12 +63,14 @@ class Listing {
   virtual void finish_page(SourcePosition& position) const = 0;
 };
 
+class TokenTrail;
+
 using FetchPage = std::function<Page(const PageRequest&)>;
 using FetchChildren = std::function<Page(const ChildRequest&)>;
 
 [[nodiscard]] std::unique_ptr<Listing> make_oldest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
 [[nodiscard]] std::unique_ptr<Listing> make_newest_first_listing(Context& context, std::uint32_t page_size, FetchPage fetch);
-[[nodiscard]] std::unique_ptr<Listing> make_bookmark_listing(std::uint32_t page_size, FetchPage fetch);
+[[nodiscard]] std::unique_ptr<Listing> make_bookmark_listing(const PagingOptions& options, TokenTrail& trail, FetchPage fetch);
 [[nodiscard]] Bookmark to_bookmark(const PagePosition& position);
 [[nodiscard]] PagePosition to_position(const Bookmark& bookmark);
 // Makes `inner` find items that appear up to `lookback` after its cursor has passed them.

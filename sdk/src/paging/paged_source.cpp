@@ -9,6 +9,7 @@
 
 #include "listing.hpp"
 #include "replay.hpp"
+#include "token_trail.hpp"
 
 namespace sluice {
 namespace {
@@ -35,7 +36,8 @@ class PagedSource::Reader {
       : source_(source),
         context_(source.context_),
         options_(options),
-        unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")) {
+        unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")),
+        trail_(context_, "empty pages", options.empty_pages.value_or(EmptyPageRule{})) {
     const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
     const auto fetch_now = [&source](const PageRequest& request) { return source.fetch(request); };
     const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
@@ -43,7 +45,7 @@ class PagedSource::Reader {
       return replay_.respond(request, [&](const ChildRequest& asked) { return source.fetch_children(asked); });
     };
     items_.listing =
-        options.bookmarks ? detail::make_bookmark_listing(options.page_size, fetch) : make_listing(context_, options.page_size, fetch);
+        options.bookmarks ? detail::make_bookmark_listing(options, trail_, fetch) : make_listing(context_, options.page_size, fetch);
     if (lookback_of(options) > Duration(0)) {
       items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
     }
@@ -69,6 +71,16 @@ class PagedSource::Reader {
   }
 
   [[nodiscard]] detail::PagePosition& mark() { return acknowledged_.position.mark; }
+  [[nodiscard]] const detail::TokenTrail& trail() const { return trail_; }
+
+  void hold(Duration wait) { held_until_ns_ = std::max(held_until_ns_, time_after_ns(context_.monotonic_ns(), wait)); }
+
+  void restart_at(std::string token, const Outcome& failure) {
+    mark() = {.page_token = std::move(token)};
+    trail_.forget_requests();
+    hold(options_.poll_interval);
+    held_failure_ = failure;
+  }
 
   void poll(const PollRequest& request, SourceWriter& writer) {
     const bool reads_children = !acknowledged_.position.children.empty();
@@ -76,7 +88,7 @@ class PagedSource::Reader {
     std::optional<std::size_t>& next = reads_children ? acknowledged_.next_child : acknowledged_.next_item;
     if (!next) {
       const std::uint64_t deadline_ns = std::max(context_.monotonic_ns(), request.wait_until_ns);
-      const std::uint64_t due_ns = std::max(level.due_ns, source_.next_request_ns(deadline_ns));
+      const std::uint64_t due_ns = std::max(level.due_ns, next_request_ns(deadline_ns));
       if (due_ns > deadline_ns) return;
       context_.wait_until_ns(due_ns);
       context_.set_finished(false);
@@ -131,7 +143,19 @@ class PagedSource::Reader {
     std::optional<std::size_t> next_child = {};
   };
 
+  std::uint64_t next_request_ns(std::uint64_t deadline_ns) {
+    const std::uint64_t due_ns = std::max(held_until_ns_, source_.next_request_ns(deadline_ns));
+    if (!held_failure_) return due_ns;
+    const std::uint64_t now_ns = context_.monotonic_ns();
+    if (due_ns <= std::max(now_ns, deadline_ns)) return due_ns;
+    held_failure_->retry_after = std::chrono::ceil<Duration>(std::chrono::nanoseconds(due_ns - now_ns));
+    throw OutcomeError(*held_failure_);
+  }
+
   void load_page(Level& level) {
+    level.page = std::vector<Item>();  // frees its memory before the next page is parsed
+    held_failure_.reset();
+    if (options_.bookmarks && &level == &items_) trail_.note_request(source_.request_digest(mark().page_token));
     detail::LoadedPage loaded;
     try {
       loaded = level.listing->load(acknowledged_.position);
@@ -146,6 +170,7 @@ class PagedSource::Reader {
     }
     replay_.end_attempt(/*was_throttled=*/false);
     level.page = std::move(loaded.items);
+    if (level.page.size() < level.page.capacity() / 2) level.page.shrink_to_fit();
     level.reported = 0;
     level.due_ns = loaded.is_idle ? time_after_ns(context_.monotonic_ns(), options_.poll_interval) : 0;
   }
@@ -175,6 +200,7 @@ class PagedSource::Reader {
     if (item.key) record.key = *item.key;
     if (!item.tombstone) record.payload = item.payload;
     if (item.problem.empty()) return writer.append(record) != AppendResult::kFull;
+    record.topic = {};  // an invalid topic must not block the dead letter
     if (writer.can_reject() && writer.reject(record, item.problem) == AppendResult::kFull) return false;
     if (index < level.reported) return true;
     level.reported = index + 1;
@@ -194,6 +220,9 @@ class PagedSource::Reader {
   PagingOptions options_;
   Counter unreadable_;
   detail::Replay replay_;
+  detail::TokenTrail trail_;  // of the bookmarks
+  std::uint64_t held_until_ns_ = 0;
+  std::optional<Outcome> held_failure_;  // reported instead of a request until then
   Level items_;
   Level children_;
   Progress acknowledged_;  // everything before it is in the log
@@ -226,6 +255,22 @@ Bookmark PagedSource::bookmark() const {
 
 void PagedSource::set_bookmark(const Bookmark& position) {
   reader_->mark() = detail::to_position(position);
+}
+
+void PagedSource::delay_next_request(Duration wait) {
+  reader_->hold(wait);
+}
+
+void PagedSource::restart_at(std::string token, const Outcome& failure) {
+  reader_->restart_at(std::move(token), failure);
+}
+
+bool PagedSource::was_requested(std::uint64_t digest) const {
+  return reader_->trail().was_requested(digest);
+}
+
+bool PagedSource::repeats_previous_page(const ItemRun& page) const {
+  return reader_->trail().repeats_page(page.payloads);
 }
 
 Page PagedSource::fetch_children(const ChildRequest& request) {

@@ -11,7 +11,8 @@ namespace {
 
 // A one-off job follows this many pages without a new item, and then fails.
 constexpr std::uint32_t kOneOffEmptyPagesMax = 1000;
-constexpr std::size_t kTokensRemembered = 1024;
+constexpr std::uint32_t kOneOffEmptyFeedPagesMax = 100;
+constexpr std::size_t kRequestsRemembered = 10'000;
 constexpr const char* kTokenHint = "check how fetch reads and sends the page token; on the last page, it can set Page::caught_up";
 
 bool answers_with_other_items(const std::string& token, const Page& page, const FetchToken& fetch) {
@@ -31,18 +32,26 @@ bool is_scroll(const std::string& token, const Page& last_page, const FetchToken
 }  // namespace
 
 void TokenTrail::restart() {
-  tokens_.clear();
-  previous_first_.reset();
+  forget_requests();
+  previous_page_.reset();
+}
+
+void TokenTrail::note_request(std::uint64_t digest) {
+  requests_.push_back(digest);
+  if (requests_.size() > kRequestsRemembered) requests_.pop_front();
+}
+
+bool TokenTrail::was_requested(std::uint64_t digest) const {
+  return std::ranges::find(requests_, digest) != requests_.end();
 }
 
 bool TokenTrail::leads_back(const std::string& token, const Page& page) {
   if (page.next_token.empty() || page.next_token == token) return false;
-  if (std::ranges::find(tokens_, page.next_token) != tokens_.end()) {
+  if (was_requested(extend_digest(0, page.next_token))) {
     set_stuck(Severity::kError, "the back end returned the token of an earlier page, so later pages cannot be reached", kTokenHint);
     return true;
   }
-  if (!token.empty()) tokens_.push_back(token);
-  if (tokens_.size() > kTokensRemembered) tokens_.pop_front();
+  if (!token.empty()) note_request(extend_digest(0, token));
   return false;
 }
 
@@ -59,30 +68,33 @@ Turn TokenTrail::turn(const std::string& token, const Page& page) {
   is_unbroken_ = true;
   if (page.caught_up || page.next_token.empty() || (page.next_token == token && page.items.empty())) return Turn::kEnd;
   const auto first = page.items.empty() ? std::nullopt : std::optional(listed_identity(page.items.front()));
-  if (std::exchange(previous_first_, first) == first && page.next_token == token) {
+  if (repeats_page(first) && page.next_token == token) {
     set_stuck(Severity::kError, "the back end returned the same page and token again, so later pages cannot be reached", kTokenHint);
     return Turn::kStuck;
   }
+  note_page(first);
   return leads_back(token, page) ? Turn::kStuck : Turn::kNext;
 }
 
 bool TokenTrail::must_wait(bool is_empty_with_token) {
   empty_pages_ = is_empty_with_token ? empty_pages_ + 1 : 0;
-  if (!context_.is_one_off()) return empty_pages_ > kEmptyPagesMax;
+  if (!context_.is_one_off()) return empty_pages_ > rule_.without_wait;
+  if (rule_.is_feed) return empty_pages_ >= kOneOffEmptyFeedPagesMax;
   if (empty_pages_ < kOneOffEmptyPagesMax) return false;
-  set_stuck(Severity::kError,
-            "reading stopped after " + std::to_string(kOneOffEmptyPagesMax) + " empty pages in a row, and later pages may have items",
-            "if the back end is a feed without a last page, make fetch set Page::caught_up");
+  set_stuck(
+      Severity::kError,
+      "reading stopped after " + std::to_string(kOneOffEmptyPagesMax) + " empty pages in a row, and later pages may have " + rule_.noun,
+      rule_.hint);
   return true;
 }
 
 void TokenTrail::set_stuck(Severity severity, std::string text, std::string hint) {
-  context_.set_condition({.code = kStuckCode, .subject = subject_, .severity = severity, .text = std::move(text), .hint = std::move(hint)});
+  context_.set_condition({.code = rule_.code, .subject = subject_, .severity = severity, .text = std::move(text), .hint = std::move(hint)});
   is_stuck_ = true;
 }
 
 void TokenTrail::clear_stuck() {
-  if (std::exchange(is_stuck_, false)) context_.clear_condition(kStuckCode, subject_);
+  if (std::exchange(is_stuck_, false)) context_.clear_condition(rule_.code, subject_);
 }
 
 void report_expired_token(Context& context, std::string hint) {

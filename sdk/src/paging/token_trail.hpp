@@ -9,13 +9,14 @@
 #include <utility>
 
 #include <sluice/context.hpp>
+#include <sluice/paging/bookmark.hpp>
 #include <sluice/paging/page.hpp>
 
 namespace sluice::detail {
 
-inline constexpr const char* kStuckCode = "paging.stuck";
+inline constexpr const char* kStuckCode = EmptyPageRule{}.code;
 // After this many pages without a new item, further tokens are followed at the poll interval.
-inline constexpr std::uint32_t kEmptyPagesMax = 100;
+inline constexpr std::uint32_t kEmptyPagesMax = EmptyPageRule{}.without_wait;
 
 // The back end or the client's own limit has refused the request, so it had no effect.
 [[nodiscard]] inline bool is_throttled(const OutcomeError& error) {
@@ -29,10 +30,16 @@ enum class Turn : std::uint8_t { kNext, kEnd, kStuck };
 // Watches the tokens of one listing for cycles and for long runs of empty pages, and owns the condition that reports them.
 class TokenTrail {
  public:
-  explicit TokenTrail(Context& context, std::string subject = {}) : context_(context), subject_(std::move(subject)) {}
+  explicit TokenTrail(Context& context, std::string subject = {}, EmptyPageRule rule = {})
+      : context_(context), subject_(std::move(subject)), rule_(rule) {}
 
   // The listing starts again at its first page.
   void restart();
+  void note_request(std::uint64_t digest);
+  [[nodiscard]] bool was_requested(std::uint64_t digest) const;
+  void forget_requests() { requests_.clear(); }
+  void note_page(std::optional<std::uint64_t> identity) { previous_page_ = identity; }
+  [[nodiscard]] bool repeats_page(std::optional<std::uint64_t> identity) const { return previous_page_ == identity; }
   // Whether the response to `token` names an earlier page as the next one. Sets an error condition if so.
   [[nodiscard]] bool leads_back(const std::string& token, const Page& page);
   // Where the response to `token` leads in a listing that must reach its end. Sets an error condition if that is kStuck.
@@ -50,8 +57,9 @@ class TokenTrail {
  private:
   Context& context_;
   std::string subject_;
-  std::deque<std::string> tokens_;
-  std::optional<std::uint64_t> previous_first_;  // identifies the previous page's first item
+  EmptyPageRule rule_;
+  std::deque<std::uint64_t> requests_;
+  std::optional<std::uint64_t> previous_page_;
   std::uint32_t empty_pages_ = 0;
   bool is_unbroken_ = false;  // the previous response has reached `turn`
   bool is_stuck_ = false;

@@ -157,8 +157,7 @@ class Sources(WithApis):
         self.deploy(["skips"], lambda api, _: [api.add(**fields) for fields in [{"draft": True}] * 8 + [{}, {"name": "tea"}]])
         for key in "cpp_skips", "python_skips":
             wait_for(lambda key=key: [record["key"] for record in self.records(key)] == ["10"], f"the last item of {key}", interval=0.2)
-        self.assertIn("skipped the item at 9: it has no name", self.daemon.output("why", "cpp_skips"))
-        wait_for(lambda: "it has no name" in self.daemon.output("dlq", "list", "python_skips"), "the dead letter")
+            wait_for(lambda key=key: "it has no name" in self.daemon.output("dlq", "list", key), f"the dead letter of {key}")
 
 
 class Sinks(WithApis):

@@ -55,6 +55,30 @@ class Source(polling_source.PollingCase):
         self.drain()
         self.assertEqual(self.ids(), [0, 1])
 
+    def test_a_one_off_run_looks_back_over_the_delay_too(self):
+        for n, age in enumerate([0, 1800]):
+            self.write([f"m id={n}i {ago(age)}"])
+            self.drain(delay="1h", lookback="10s")
+        self.assertEqual(self.ids(), [0, 1])
+
+    def test_warns_of_an_old_backfill_but_not_of_a_deletion(self):
+        self.write(f"m id={n}i {n}" for n in range(3))
+        self.drain()
+        self.server.influx("-database", self.name, "-execute", "DELETE FROM m WHERE time < 2")
+        self.write([f"m id=3i {ago(100)}"])
+        self.daemon.start()
+        wait_for(lambda: 3 in self.ids(), "the recent point")
+        self.assertEqual(self.daemon.status("job_source")["conditions"], [])
+        self.daemon.stop()
+        self.write([f"m id=4i {ago(86400)}"])
+        self.daemon.start()
+        self.expect_error("new values: 1")
+
+    def test_a_whole_float_stays_a_float(self):
+        self.write(["m f=20,i=20i,large=1e300 1"])
+        self.drain()
+        self.assertIn('"f":20.0,"i":20,"large":1e+300}', self.lines()[0])
+
     def test_keeps_values_exact_if_a_field_changes_its_type(self):
         values = ["1.5", '"text"', "9007199254740993i", "true", "-9223372036854775808i", "1e+300"]
         self.write(f"m v={value} {n * 10**16 + 1}" for n, value in enumerate(values))

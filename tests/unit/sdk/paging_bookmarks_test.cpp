@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
+#include <malloc.h>
 
 #include <sluice/paging/bookmark.hpp>
 
@@ -18,6 +19,27 @@ TEST(Bookmarks, ARestartInsideAPageDropsOnlyAnUnchangedStart) {
     EXPECT_EQ(reading.drain(), (changes ? Texts{"a", "b"} : Texts{"b"}));
     EXPECT_TRUE(reading.has_finished());
   }
+}
+
+TEST(Bookmarks, ARejectedItemNeedsNoValidTopic) {
+  const Page page{.items = {{.payload = "a", .problem = "bad", .topic = "no such/topic"}, {.payload = "b"}}};
+  Reading reading({.fetch = [&](const PageRequest&) { return Page(page); }, .bookmarks = true});
+  EXPECT_EQ(reading.drain(), Texts{"b"});
+  EXPECT_EQ(reading.dead_letters, 1);
+}
+
+TEST(Bookmarks, FinishedPagesAndRepeatsHoldNoMemory) {
+  constexpr std::size_t kItems = 20'000;
+  const auto allocated = [] { return mallinfo2().uordblks + mallinfo2().hblkhd; };
+  std::size_t limit = 0;
+  const auto fetch = [&](const PageRequest&) {
+    EXPECT_LT(allocated(), limit);
+    return Page{.items = std::vector<Item>(kItems, Item{.skip = true})};
+  };
+  Reading reading({.fetch = fetch, .bookmarks = true});
+  limit = allocated() + (kItems * sizeof(Item) / 2);
+  reading.drain();
+  EXPECT_LT(allocated(), limit);
 }
 
 TEST(Bookmarks, OffsetsAreExactAndACorruptTokenIsFatal) {

@@ -37,6 +37,7 @@ struct Settings : HttpApiSettings {
     b.optional("page_size", &Settings::page_size, 1000, {2, 10'000}, "Maximum documents per request.");
     b.optional("poll_interval", &Settings::poll_interval, 5s, {10ms, 24h}, "Wait after all shards have been read.");
     b.normalize([](Settings& settings) {
+      require_several_requests(settings.max_requests_per_second);
       settings.validate_credentials("api_key", settings.api_key);
       if (!settings.api_key.empty()) settings.headers["Authorization"] = Secret("ApiKey " + std::string(settings.api_key.reveal()));
       try {

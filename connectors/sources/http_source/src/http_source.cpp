@@ -2,7 +2,6 @@
 #include "http_source.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -11,16 +10,18 @@
 namespace sluice::http_source {
 namespace {
 
-constexpr std::uint64_t kEmptyPagesWithoutDelay = 10;
-// A one-off job follows this many empty pages in a row. A feed, which `tail` declares, may never run out of them.
-constexpr std::uint64_t kOneOffEmptyPagesMax = 1000;
-constexpr std::uint64_t kOneOffEmptyFeedPagesMax = 100;
-constexpr std::size_t kVisitedMax = 10'000;
+EmptyPageRule empty_page_rule(const PagingSettings& paging) {
+  return {.without_wait = 10,
+          .is_feed = paging.tail,
+          .code = "http.check_paging",
+          .noun = "records",
+          .hint = "the next run continues there; if the API is a feed without a last page, set paging.tail"};
+}
 
 }  // namespace
 
 HttpSource::HttpSource(Config config, Context& context)
-    : PagedSource(context, {.poll_interval = config.poll_interval, .bookmarks = true}),
+    : PagedSource(context, {.poll_interval = config.poll_interval, .bookmarks = true, .empty_pages = empty_page_rule(config.paging)}),
       settings_(std::move(config)),
       api_(settings_, context),
       page_(settings_) {}
@@ -51,14 +52,14 @@ void HttpSource::connect() {
   check_connectivity(context(), settings_.connect.policy(), [&] {
     try {
       load(at);
-    } catch (const ConnectorError&) {
-      if (!held_failure_) throw;  // otherwise a poll reports it, because a reopened connector would forget the delay
+    } catch (const ConnectorError& error) {
+      // A poll reports an expired page, because a reopened connector would forget the delay.
+      if (!is_expired(at, error.outcome())) throw;
     }
   });
 }
 
 Page HttpSource::fetch(const PageRequest& request) {
-  held_failure_.reset();
   const Position at = Position::decode(request.page_token, settings_.url);
   const std::optional<std::string> next_page = load(at);
   if (!next_page) return {.caught_up = true};
@@ -69,17 +70,13 @@ Page HttpSource::fetch(const PageRequest& request) {
 }
 
 std::uint64_t HttpSource::next_request_ns(std::uint64_t deadline_ns) {
-  due_ns_ = std::max(due_ns_, api_.pacer().ready_at_ns());
-  const std::uint64_t now_ns = context().monotonic_ns();
-  if (due_ns_ <= std::max(now_ns, deadline_ns)) return due_ns_;
-  api_.pacer().throw_if_refused();
-  if (!held_failure_) return due_ns_;
-  held_failure_->retry_after = std::chrono::ceil<Duration>(std::chrono::nanoseconds(due_ns_ - now_ns));
-  throw OutcomeError(*held_failure_);
+  const std::uint64_t ready_ns = api_.pacer().ready_at_ns();
+  if (ready_ns > deadline_ns) api_.pacer().throw_if_refused();
+  return ready_ns;
 }
 
-void HttpSource::delay(Duration wait) {
-  due_ns_ = std::max(due_ns_, time_after_ns(context().monotonic_ns(), wait));
+std::uint64_t HttpSource::request_digest(std::string_view token) const {
+  return request_at(settings_, Position::decode(token, settings_.url)).digest();
 }
 
 const HttpResult& HttpSource::request_page(const Position& at) {
@@ -98,13 +95,13 @@ std::optional<std::string> HttpSource::load(const Position& at) {
   const PagingSettings& paging = settings_.paging;
   try {
     const HttpResult& response = request_page(at);
-    delay(std::min(response.retry_after, kRetryAfterLimit));
+    delay_next_request(std::min(response.retry_after, kRetryAfterLimit));
     if (response.status == 304) return std::nullopt;
     page_.parse(response);
   } catch (const ConnectorError& error) {
     const bool is_end = error.outcome().code == "http.status" && std::ranges::count(paging.end_statuses, error.outcome().http_status) > 0;
     if (!is_end || !paging.is_numbered() || at.page.empty()) {
-      restart_if_expired(at, error.outcome());
+      if (is_expired(at, error.outcome())) restart_at(restart_token(at), error.outcome());
       throw;
     }
     page_.clear();
@@ -119,7 +116,7 @@ void HttpSource::check_repeated_page(const Position& at) {
   const PagingSettings& paging = settings_.paging;
   const bool must_differ =
       paging.is_numbered() || (!paging.tail && bookmark().repeats.empty() && page_after(settings_, at, page_) == at.page);
-  if (!must_differ || page_.size() == 0 || page_.run_from(0).payloads != previous_page_digest_) {
+  if (!must_differ || page_.size() == 0 || !repeats_previous_page(page_.run_from(0))) {
     return context().clear_condition("http.check_paging", "paging.parameter");
   }
   if (paging.is_numbered()) page_.clear();
@@ -158,31 +155,27 @@ void HttpSource::update_conditions(const Position& at) const {
   }
 }
 
-void HttpSource::restart_if_expired(const Position& at, const Outcome& failure) {
+bool HttpSource::is_expired(const Position& at, const Outcome& failure) const {
   const int status = failure.code == "http.status" ? failure.http_status : 0;
-  if (at.page.empty() || settings_.paging.tail || (status != 400 && status != 404 && status != 410)) return;
+  return !at.page.empty() && !settings_.paging.tail && (status == 400 || status == 404 || status == 410);
+}
+
+std::string HttpSource::restart_token(const Position& at) const {
   // The old cursor would lead to the same page again if the API limits the paging depth.
   const std::string resume = pass_cursors_.resume_value();
-  set_bookmark({.token = token_at(settings_, {.query = at.query, .cursor = resume.empty() ? at.cursor : resume})});
-  visited_.clear();
-  delay(settings_.poll_interval);
-  held_failure_ = failure;
+  return token_at(settings_, {.query = at.query, .cursor = resume.empty() ? at.cursor : resume});
 }
 
 HttpSource::Step HttpSource::step_after(Position at, const std::string& next_page) {
   const PagingSettings& paging = settings_.paging;
   const ItemRun whole = page_.run_from(0);
-  if (visited_.size() == kVisitedMax) visited_.clear();
-  visited_.insert(request_at(settings_, at).digest());
   if (at.page.empty()) pass_cursors_ = {};
   pass_cursors_.append(page_.cursors());
   if (!page_.cursor().empty()) at.last_cursor = page_.cursor();
   if (page_.size() > 0 || !paging.is_numbered()) last_value_ = page_.cursor_start() == 0 ? whole : page_.run_from(page_.cursor_start());
-  if (page_.size() > 0 && !paging.parameter.empty()) {
-    const bool is_new = std::exchange(previous_page_digest_, whole.payloads) != whole.payloads;
-    // A scroll API returns the next records for the same token.
-    if (is_new && !paging.tail && !next_page.empty() && next_page == at.page) return {at, {whole}};
-  }
+  // A scroll API returns the next records for the same token.
+  const bool keeps_token = !paging.parameter.empty() && !paging.tail && !next_page.empty() && next_page == at.page;
+  if (keeps_token && page_.size() > 0 && !repeats_previous_page(whole)) return {at, {whole}};
   if (next_page.empty() || was_visited({.page = next_page, .cursor = at.cursor})) return step_after_last_page(at, whole);
   // A change to an emitted record shifts the later ones to lower numbers, so the next page would skip one. The cursor does not shift.
   const Position restart{.query = at.query, .cursor = page_.cursors().previous(), .last_cursor = at.last_cursor};
@@ -190,13 +183,10 @@ HttpSource::Step HttpSource::step_after(Position at, const std::string& next_pag
     return {restart, {page_.run_from(page_.previous_cursor_start()), last_value_}};
   }
   at.page = next_page;
-  // An idle feed may return a new token with every empty page.
-  empty_pages_ = page_.size() == 0 ? empty_pages_ + 1 : 0;
-  return {.position = at, .caught_up = has_too_many_empty_pages()};
+  return {at};
 }
 
 HttpSource::Step HttpSource::step_after_last_page(const Position& at, const ItemRun& whole) {
-  empty_pages_ = 0;
   Step next{at, {whole}};
   if (!at.last_cursor.empty() && at.last_cursor != at.cursor) {
     // If the server's comparison is inclusive, the next response starts with the records that have this value.
@@ -209,20 +199,8 @@ HttpSource::Step HttpSource::step_after_last_page(const Position& at, const Item
   } else if (settings_.paging.type != Paging::kLink) {
     etag_ = page_.etag();  // a 304 could hide a new Link header
   }
-  visited_.clear();
   next.caught_up = true;
   return next;
-}
-
-bool HttpSource::has_too_many_empty_pages() const {
-  if (!context().is_one_off()) return empty_pages_ > kEmptyPagesWithoutDelay;
-  if (settings_.paging.tail) return empty_pages_ >= kOneOffEmptyFeedPagesMax;
-  if (empty_pages_ < kOneOffEmptyPagesMax) return false;
-  context().set_condition(
-      {"http.check_paging", "empty pages", Severity::kError,
-       "reading stopped after " + std::to_string(kOneOffEmptyPagesMax) + " empty pages in a row, and later pages may have records",
-       "the next run continues there; if the API is a feed without a last page, set paging.tail"});
-  return true;
 }
 
 }  // namespace sluice::http_source

@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <vector>
 
 #include <sluice/paging/source.hpp>
@@ -30,6 +29,7 @@ class HttpSource : public PagedSource {
   void connect() override;
   Page fetch(const PageRequest& request) override;
   std::uint64_t next_request_ns(std::uint64_t deadline_ns) override;
+  [[nodiscard]] std::uint64_t request_digest(std::string_view token) const override;
   [[nodiscard]] std::optional<Bookmark> bookmark_of(std::string_view state) const override;
   [[nodiscard]] std::optional<std::string> state_of(const Bookmark& position) const override;
 
@@ -41,30 +41,24 @@ class HttpSource : public PagedSource {
     bool caught_up = false;
   };
 
-  [[nodiscard]] bool was_visited(const Position& position) const { return visited_.contains(request_at(settings_, position).digest()); }
+  [[nodiscard]] bool was_visited(const Position& position) const { return was_requested(request_at(settings_, position).digest()); }
   // Returns a 2xx response, or a 304 if there is an ETag. Throws ConnectorError otherwise.
   [[nodiscard]] const HttpResult& request_page(const Position& at);
   // Fills page_, and returns Position::page of the next one. Returns nothing if the page is not modified.
   std::optional<std::string> load(const Position& at);
   void check_repeated_page(const Position& at);
   void update_conditions(const Position& at) const;
-  void restart_if_expired(const Position& at, const Outcome& failure);
+  [[nodiscard]] bool is_expired(const Position& at, const Outcome& failure) const;
+  [[nodiscard]] std::string restart_token(const Position& at) const;
   [[nodiscard]] Step step_after(Position at, const std::string& next_page);
   [[nodiscard]] Step step_after_last_page(const Position& at, const ItemRun& whole);
-  [[nodiscard]] bool has_too_many_empty_pages() const;
-  void delay(Duration wait);
 
   Settings settings_;
   HttpApi api_;
   Response page_;
-  std::string etag_;  // of the page that is requested again
-  std::uint64_t previous_page_digest_ = 0;
+  std::string etag_;          // of the page that is requested again
   ItemRun last_value_;        // the records with the last cursor value
   CursorRange pass_cursors_;  // of the pages that this instance has read since the first page
-  std::uint64_t due_ns_ = 0;
-  std::optional<Outcome> held_failure_;        // of an expired page; reported instead of a request until due_ns_
-  std::unordered_set<std::uint64_t> visited_;  // digests of the requests of this pass, to detect cycles
-  std::uint64_t empty_pages_ = 0;              // in a row
 };
 
 }  // namespace sluice::http_source

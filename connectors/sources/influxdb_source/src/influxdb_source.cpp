@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,12 +24,18 @@ namespace {
 
 constexpr Code kCodes[] = {
     {"influxdb.query_failed", CodeKind::kRetry, "InfluxDB reported an error or a partial result. The source keeps its position."},
+    {"influxdb.backfill", CodeKind::kConflict, "Points were written too late to be read, or the check for them failed."},
     {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet."}};
 
 // All times are nanoseconds since 1970.
 constexpr std::int64_t kSecond = 1'000'000'000;
 constexpr std::int64_t kWindow = 10 * kSecond;
 constexpr std::int64_t kTimeMax = 9'223'000'000 * kSecond;
+constexpr Duration kLookbackMax = std::chrono::hours(24);
+// The pause after counting the older values is so many times as long as the count took.
+constexpr std::uint64_t kRecountPause = 100;
+
+using WindowCounts = std::map<std::int64_t, std::int64_t, std::greater<>>;
 
 struct Settings : HttpApiSettings {
   std::string database;
@@ -48,9 +55,10 @@ struct Settings : HttpApiSettings {
     b.required("measurement", &Settings::measurement, {1, 1024}, "Measurement to read.");
     b.optional("since", &Settings::since, {}, "Ignore points before this date or time.");
     b.optional("delay", &Settings::delay, 20s, {0s, 8760h}, "Age at which a point is read. A one-off job does not wait.");
-    b.optional("lookback", &Settings::lookback, 15min, {0s, 24h}, "How long after `delay` a late point is still found.");
+    b.optional("lookback", &Settings::lookback, 15min, {0s, kLookbackMax}, "How long after `delay` a late point is still found.");
     b.optional("page_size", &Settings::page_size, 5000, {2, 1'000'000}, "Points per request, unless more share one time.");
     b.optional("poll_interval", &Settings::poll_interval, 10s, {10ms, 24h}, "Wait after all points have been read.");
+    b.normalize([](Settings& settings) { require_several_requests(settings.max_requests_per_second); });
   }
 };
 
@@ -71,7 +79,7 @@ std::int64_t time_of(JsonValue row) {
 }
 
 // The offsets are "top", up to which reads are planned; "count START" for each recent window; and a stack of planned reads, with its
-// height in "reads" and the ranges in "from N" and "to N".
+// height in "reads" and the ranges in "from N" and "to N". "older" is the number of values before "floor", where the windows start.
 class InfluxdbSource final : public PagedSource {
  public:
   using Config = Settings;
@@ -111,18 +119,16 @@ class InfluxdbSource final : public PagedSource {
   Offsets plan(Offsets stored) {
     const auto whole_windows = [](std::chrono::nanoseconds time) { return time.count() / kWindow * kWindow; };
     const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const std::int64_t lookback = whole_windows(settings_.lookback + std::chrono::nanoseconds(kWindow - 1));
+    const Duration span = context().is_one_off() ? std::min(settings_.delay + settings_.lookback, kLookbackMax) : settings_.lookback;
+    const std::int64_t lookback = whole_windows(span + std::chrono::nanoseconds(kWindow - 1));
     const std::int64_t top = context().is_one_off() ? whole_windows(now) + kWindow : whole_windows(now - settings_.delay);
     // If the clock was set back, the windows above `top` are read again once they are due.
     const std::int64_t old_top = stored.contains("top") ? std::clamp(stored["top"], -kTimeMax, top) : -kTimeMax;
-    std::map<std::int64_t, std::int64_t, std::greater<>> counts;
+    WindowCounts counts;
     for (const auto& [from, to] :
          {std::pair(old_top - lookback - kWindow, old_top), std::pair(std::max(old_top, top - lookback - kWindow), top)}) {
       if (from == to || to == -kTimeMax) continue;
-      const JsonResponse response = query("SELECT count(*)" + between(from, to) + " GROUP BY time(10s) fill(none)");
-      for (const JsonValue row : series_of(response)["values"]) {
-        for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
-      }
+      counts.merge(count_values(between(from, to) + " GROUP BY time(10s) fill(none)"));
     }
     Offsets next{{"top", top}, {"reads", 0}};
     const auto add_read = [&](std::int64_t from, std::int64_t to) {
@@ -136,7 +142,60 @@ class InfluxdbSource final : public PagedSource {
       next[name] = count;
     }
     if (next["reads"] > 0) list_fields();
+    next["floor"] = stored.contains("floor") ? stored["floor"] : -kTimeMax;
+    next["older"] = stored["older"];
+    watch_older(next, counts, {old_top - lookback - kWindow, old_top}, top - lookback - kWindow);
     return next;
+  }
+
+  // Reports a rise in the number of values below the windows, and moves "floor" to `new_floor`. `counts` covers the range `counted`.
+  void watch_older(Offsets& offsets, const WindowCounts& counts, std::pair<std::int64_t, std::int64_t> counted, std::int64_t new_floor) {
+    const std::uint64_t start_ns = context().monotonic_ns();
+    const bool is_due = start_ns >= recount_ns_;
+    if (recount_failed_ && !is_due) return;
+    std::int64_t& floor = offsets["floor"];
+    std::int64_t& older = offsets["older"];
+    try {
+      const std::int64_t found = is_due ? total(-kTimeMax, floor) : older;
+      if (found > older) {
+        context().raise_condition(
+            {.code = "influxdb.backfill",
+             .text = "points were written too late for `lookback`, and may be missing; new values: " + std::to_string(found - older),
+             .hint = "set `since` to the start of the backfill and run `sluice state reset`; if it recurs, raise `lookback`"});
+      }
+      older = found;
+      if (floor == counted.first) {
+        floor = std::min(new_floor, counted.second);
+        for (const auto& [start, count] : counts) older += start < floor ? count : 0;
+      }
+      older += total(floor, new_floor) - total(new_floor, floor);
+      floor = new_floor;
+      recount_failed_ = false;
+      context().clear_condition("influxdb.backfill", "check");
+    } catch (const ConnectorError& error) {
+      list_fields();           // throws if the whole server is failing
+      recount_failed_ = true;  // a measurement that is too large to count is still read
+      context().set_condition({.code = "influxdb.backfill",
+                               .subject = "check",
+                               .text = "cannot check for backfilled points: " + error.outcome().text,
+                               .hint = "if it lasts, raise `timeout`, or set `since` so that fewer points are counted"});
+    }
+    if (is_due || recount_failed_) recount_ns_ = start_ns + ((kRecountPause + 1) * (context().monotonic_ns() - start_ns));
+  }
+
+  WindowCounts count_values(const std::string& clauses) {
+    const JsonResponse response = query("SELECT count(*)" + clauses);
+    WindowCounts counts;
+    for (const JsonValue row : series_of(response)["values"]) {
+      for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
+    }
+    return counts;
+  }
+
+  std::int64_t total(std::int64_t from, std::int64_t to) {
+    if (from >= to) return 0;
+    const WindowCounts counts = count_values(between(from, to));
+    return counts.empty() ? 0 : counts.begin()->second;
   }
 
   // A field can have another type in each shard. `SELECT *` then rounds its integers, and omits its strings and booleans.
@@ -145,11 +204,16 @@ class InfluxdbSource final : public PagedSource {
     std::multimap<std::string, std::string> types;
     for (const JsonValue row : series_of(response)["values"]) types.emplace(json_element(row).text(), json_element(row, 1).text());
     select_ = "SELECT *";
+    floats_.clear();
     for (const auto& [field, type] : types) {
+      if (type == "float") floats_.insert(field);
       if (types.count(field) == 1 || type == "float") continue;
       const std::string alias = std::string(field).append("::").append(type);
       select_.append(", ").append(identifier(field)).append("::").append(type).append(" AS ").append(identifier(alias));
       aliases_[alias] = field;
+    }
+    for (const auto& [field, type] : types) {
+      if (type == "integer" || type == "unsigned") floats_.erase(field);
     }
     if (!types.empty()) return context().clear_condition("influxdb.no_measurement");
     context().set_condition({.code = "influxdb.no_measurement",
@@ -190,7 +254,12 @@ class InfluxdbSource final : public PagedSource {
       }
     }
     std::string json;
-    for (const auto& [name, value] : members) value.append_json(json.append(json.empty() ? "{" : ",").append(quote_json(name)).append(":"));
+    for (const auto& [name, value] : members) {
+      value.append_json(json.append(json.empty() ? "{" : ",").append(quote_json(name)).append(":"));
+      // The server writes 20.0 as 20.
+      if (value.kind() == JsonKind::kNumber && floats_.contains(name) && value.text().find_first_of(".eE") == std::string_view::npos)
+        json += ".0";
+    }
     return json + '}';
   }
 
@@ -217,6 +286,9 @@ class InfluxdbSource final : public PagedSource {
   std::string from_;
   std::string select_;
   std::map<std::string, std::string, std::less<>> aliases_;  // of the fields with several types
+  std::set<std::string, std::less<>> floats_;                // the fields whose numbers are all floats
+  std::uint64_t recount_ns_ = 0;
+  bool recount_failed_ = false;
   bool has_planned_ = false;
 };
 

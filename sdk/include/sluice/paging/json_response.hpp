@@ -19,6 +19,9 @@ namespace sluice {
 // The start of an unexpected body, for an error's text. Of an HTML page, it is the title or the first text.
 [[nodiscard]] std::string response_excerpt(std::string_view body);
 
+// For a source whose fetch makes several requests. Throws ConfigError if HttpApi would not wait for the second one's turn.
+void require_several_requests(double max_requests_per_second);
+
 // `utf8` as a quoted JSON string, for the body of a request.
 [[nodiscard]] std::string quote_json(std::string_view utf8);
 

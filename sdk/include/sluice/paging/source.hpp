@@ -20,10 +20,12 @@ struct PagingOptions {
   bool newest_first = false;
   // How long after the cursor has passed it an item may still appear. Unset: one minute with newest_first, and otherwise no look-back.
   std::optional<Duration> cursor_lookback = {};
-  // The page tokens are the source's own positions, which never expire and may recur. Cursors and the two options above are not used.
+  // The page tokens are the source's own positions, which may recur. Cursors and the two options above are not used.
   // fetch is called again only once its page is stored. After a restart inside a page, the emitted items are dropped if the page still
   // starts with them. The same holds for a page without a next token, which is requested again.
   bool bookmarks = false;
+  // Only with bookmarks. Unset means that empty pages make progress too, so any number may follow each other.
+  std::optional<EmptyPageRule> empty_pages = {};
 };
 
 // Base of a source that reads a table or an API page by page. It stores the position together with the records, emits a page again if the
@@ -55,10 +57,20 @@ class PagedSource : public Source {
   // The earliest time of the next request, on Context::monotonic_ns. If that is after `deadline_ns`, it may instead throw the error that
   // causes the wait.
   [[nodiscard]] virtual std::uint64_t next_request_ns(std::uint64_t /*deadline_ns*/) { return 0; }
+  // In connect and fetch: the next page is requested after `wait` at the earliest.
+  void delay_next_request(Duration wait);
 
   // Only with PagingOptions::bookmarks, in connect and fetch: the position of the next request.
   [[nodiscard]] Bookmark bookmark() const;
   void set_bookmark(const Bookmark& position);
+  // The back end has refused the bookmark. Polls report `failure` for one poll interval, and then continue at `token`.
+  void restart_at(std::string token, const Outcome& failure);
+  // Override it if different tokens can lead to the same request.
+  [[nodiscard]] virtual std::uint64_t request_digest(std::string_view token) const { return extend_digest(0, token); }
+  // Whether that request was made since the source last caught up or restarted, so that it would close a cycle.
+  [[nodiscard]] bool was_requested(std::uint64_t digest) const;
+  // Whether the last page that had items had these payloads.
+  [[nodiscard]] bool repeats_previous_page(const ItemRun& page) const;
   // Override both to keep the state format of an existing source, which must have no children. Nothing means the SDK's format.
   [[nodiscard]] virtual std::optional<Bookmark> bookmark_of(std::string_view /*state*/) const { return std::nullopt; }
   [[nodiscard]] virtual std::optional<std::string> state_of(const Bookmark& /*position*/) const { return std::nullopt; }
