@@ -14,6 +14,8 @@
 #include <chrono>
 #include <csignal>
 
+#include "runtime/base/lifeline.hpp"
+
 namespace sluice::transform {
 namespace {
 
@@ -44,12 +46,6 @@ Result<WorkerChannel> worker_pipe(bool child_reads) {
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return fail(errno_error(errno, "cannot create a pipe for a transform's process"));
   return child_reads ? worker_channel(ends[1], ends[0]) : worker_channel(ends[0], ends[1]);
-}
-
-// Makes the kernel kill the group when the pipe's write end closes. PR_SET_PDEATHSIG would follow the spawning thread instead of the
-// daemon, and would spare the processes that the worker starts.
-bool kill_group_on_hangup(int read_end, pid_t group) {
-  return fcntl(read_end, F_SETOWN, -group) == 0 && fcntl(read_end, F_SETSIG, SIGKILL) == 0 && fcntl(read_end, F_SETFL, O_ASYNC) == 0;
 }
 
 // Starts the program in a new process group with default signals, and fds[i] as its descriptor i. Returns an error number.

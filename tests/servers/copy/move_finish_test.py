@@ -49,6 +49,19 @@ class Finish(MoveCase):
         self.assertEqual((result["copied_at_finish"], result["not_carried_over"]), (["public.locks", "public.modes"], []))
         self.assert_moved("TABLE totals")
 
+    def test_a_table_can_be_followed_after_a_refused_finish(self):
+        self.ready(KEYED + ROOMS)
+        with self.writing("UPDATE rooms SET n = nextval('rooms_n_seq')"):
+            self.assertIn("still being written: public.rooms", self.failure())
+        self.assertEqual(self.new("SELECT count(*) FROM rooms"), "0")
+        process = self.follow(OLD, "--with-schema")
+        self.old("\n".join(re.findall("ALTER TABLE .*", self.printed)))
+        wait_for(lambda: self.new("SELECT count(*) FROM rooms") == "1", "the snapshot", seconds=120)
+        self.stop(process)
+        # One table is newly followed, and the other looks unchanged.
+        self.assertIn("Found equal during the downtime: 2 tables.", self.finish(self.start(OLD, NEW, "--finish"))[0])
+        self.assert_moved()
+
     def test_a_database_without_keys_moves_and_foreign_rows_need_replace(self):
         self.ready(ROOMS)
         self.new("INSERT INTO rooms VALUES ('trial', 0)")
@@ -75,7 +88,7 @@ class Finish(MoveCase):
         self.new("UPDATE t SET v = 'trial' WHERE id = 2")
         self.assertIn("not known to equal the source", self.failure())
         self.new("UPDATE t SET v = 'b' WHERE id = 2")
-        self.assertIn("found equal again: 1 table.", self.finish(self.start(OLD, NEW, "--finish"))[0])
+        self.assertIn("Found equal during the downtime: 1 table.", self.finish(self.start(OLD, NEW, "--finish"))[0])
         self.assert_moved()
 
 

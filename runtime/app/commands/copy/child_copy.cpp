@@ -14,6 +14,7 @@
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/base/lifeline.hpp"
 #include "runtime/plugin/child_process.hpp"
 
 namespace sluice::app {
@@ -54,7 +55,14 @@ Result<boost::json::value> run_child_copy(std::vector<std::string> arguments, co
   const plugin::Fd output = create_child_output(directory / "child.out");
   const plugin::Fd errors = create_child_output(directory / "child.err");
   if (!output.is_open() || !errors.is_open()) return fail(errno_error(errno, "cannot create a file in " + directory.string()));
-  SLUICE_TRY(const pid_t child, plugin::start_child(std::move(arguments), std::array{input.get(), output.get(), errors.get()}));
+  SLUICE_TRY(const plugin::Pipe lifeline, plugin::make_pipe());
+  SLUICE_TRY(const pid_t child,
+             plugin::start_child(std::move(arguments), std::array{input.get(), output.get(), errors.get(), lifeline.read.get()}));
+  if (!kill_group_on_hangup(lifeline.read.get(), child)) {
+    const int cause = errno;
+    plugin::end_child(child);
+    return fail(errno_error(cause, "cannot set up the pipe of the copy's process"));
+  }
   await_child_copy(child, stop);
   const siginfo_t exit = plugin::end_child(child);
   boost::system::error_code invalid;

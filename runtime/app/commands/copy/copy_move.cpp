@@ -133,6 +133,7 @@ Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token&
   SLUICE_CHECK(note("compared", nullptr));
   SLUICE_TRY(MoveResult prepared, deferred_at_start_.are_all() ? open(stop)->build_indexes() : open(stop)->prepare(job, stop));
   if (!has_schema()) return {};
+  discard_deferred(stop);  // prepare() has failed if the sink is retired
   if (const Result<void> kept = keep(std::move(prepared)); !kept) {
     console_.report(kept.error());
     console_.warn("The copy still follows the source, but is not ready. Fix the problems, then stop it and run the same command again.");
@@ -186,6 +187,25 @@ Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::
   return {};
 }
 
+Result<void> CopyMove::empty_deferred(const std::stop_token& stop) {
+  const json::value& loaded = value_field(attempt_.move, "deferred");
+  if (loaded.is_null() || attempt_.replaces || value_field(attempt_.move, "switching") == true) return {};
+  SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/false, stop));
+  json::array tables;
+  for (const json::value& table : deferred.tables()) {
+    if (value_field(loaded, DeferredTables::label(table)).is_string()) tables.push_back(table);
+  }
+  if (tables.empty()) return {};
+  SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "load_target", {{"step", "truncate"}, {"tables", tables}}, stop));
+  return note("deferred", nullptr);
+}
+
+void CopyMove::discard_deferred(const std::stop_token& stop) {
+  if (const Result<void> emptied = empty_deferred(stop); !emptied)
+    console_.warn("Empty a table that --finish has copied before you give it a replica identity. This command could not: " +
+                  emptied.error().message());
+}
+
 Result<MoveResult> CopyMove::finish_unfollowed(const DeferredRows& rows, const std::stop_token& stop) {
   const auto require_quiet = [&](const char* hint) -> Result<void> {
     SLUICE_TRY(const std::string written, rows.find_written());
@@ -194,7 +214,10 @@ Result<MoveResult> CopyMove::finish_unfollowed(const DeferredRows& rows, const s
   };
   if (value_field(attempt_.move, "switching") != true) {
     SLUICE_CHECK(rows.copy());
-    SLUICE_CHECK(require_quiet(kStopWritesHint));
+    if (const Result<void> quiet = require_quiet(kStopWritesHint); !quiet) {
+      rows.discard();
+      return fail(quiet.error());
+    }
     SLUICE_CHECK(note("switching", true));
   }
   SLUICE_TRY(MoveResult completed, open(stop)->complete(rows.tables));
@@ -206,6 +229,7 @@ Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) 
   const bool is_compared = value_field(attempt_.move, "compared").is_string();
   SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/true, stop));
   DeferredRows rows{.tables = deferred.tables(), .copy = [&] { return copy_deferred(deferred, stop); }};
+  rows.discard = [&] { discard_deferred(stop); };
   rows.find_written = [&]() -> Result<std::string> {
     SLUICE_TRY(const DeferredTables now, list_deferred(/*with_versions=*/true, stop));
     return now.written_since(value_field(attempt_.move, "deferred"));

@@ -51,6 +51,10 @@ class CopyMove {
   [[nodiscard]] Result<void> cut_over(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<DeferredTables> list_deferred(bool with_versions, const std::stop_token& stop) const;
   [[nodiscard]] Result<void> copy_deferred(const DeferredTables& deferred, const std::stop_token& stop);
+  // Empties the tables that an unsuccessful --finish has loaded, because the sink would refuse to follow a table with those rows.
+  [[nodiscard]] Result<void> empty_deferred(const std::stop_token& stop);
+  // The same, but a failure is only a warning.
+  void discard_deferred(const std::stop_token& stop);
   // Takes the place of a cut-over if no table is followed.
   [[nodiscard]] Result<MoveResult> finish_unfollowed(const DeferredRows& rows, const std::stop_token& stop);
 

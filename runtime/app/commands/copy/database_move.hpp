@@ -41,6 +41,8 @@ struct DeferredRows {
   std::function<Result<void>()> copy = {};
   // Names those that were written at the source since copy() began, in any run. Empty if there are none.
   std::function<Result<std::string>()> find_written = {};
+  // Undoes copy(). Never call it once the application may have started on the target.
+  std::function<void()> discard = {};
 };
 
 struct MoveResult {

@@ -132,7 +132,7 @@ Result<void> Cutover::compare_written_tables() {
 }
 
 Result<std::string> Cutover::find_deferred_writes() const {
-  return options_.deferred.tables.empty() ? Result<std::string>("") : options_.deferred.find_written();
+  return options_.deferred.find_written ? options_.deferred.find_written() : Result<std::string>("");
 }
 
 Result<void> Cutover::compare_rows(const RemoteMirror& mirror) {
@@ -257,6 +257,8 @@ Result<void> Cutover::switch_over() {
   if (has_applied_) {
     SLUICE_CHECK(retire_sink());
     SLUICE_CHECK(move_->switch_over(start_ ? Move::Switch::kDowntime : Move::Switch::kRepeated));
+  } else if (!is_retired_ && options_.deferred.discard) {
+    options_.deferred.discard();
   }
   print_new_statements();
   if (is_retired_) SLUICE_CHECK(find_late_changes());

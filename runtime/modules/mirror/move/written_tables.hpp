@@ -11,12 +11,13 @@
 namespace sluice::app {
 
 // The counters of a PostgreSQL target, together with `events`, the number of events that the sink has applied or is about to apply.
+// `followed` has the labels of `tables`, for any target.
 [[nodiscard]] Result<boost::json::value> read_write_counters(const MoveEnds& ends, const std::vector<MirroredTable>& tables,
                                                              std::uint64_t events);
 
 // The labels of the tables that may have been written between two readings.
 struct WrittenTables {
-  std::vector<std::string> compared = {};  // the small ones, and any with more writes than the sink can have made
+  std::vector<std::string> compared = {};  // the small ones, the newly followed ones, and any with more writes than the sink can have made
   std::vector<std::string> skipped = {};
   bool is_counted = false;
 
