@@ -13,8 +13,8 @@
 #include <vector>
 
 #include <sluice/http/api.hpp>
+#include <sluice/paging/counted_source.hpp>
 #include <sluice/paging/json_response.hpp>
-#include <sluice/paging/source.hpp>
 #include <sluice/plugin.hpp>
 #include <sluice/settings/times.hpp>
 #include <sluice/time/time_parser.hpp>
@@ -26,16 +26,6 @@ constexpr Code kCodes[] = {
     {"influxdb.query_failed", CodeKind::kRetry, "InfluxDB reported an error or a partial result. The source keeps its position."},
     {"influxdb.backfill", CodeKind::kConflict, "Points were written too late to be read, or the check for them failed."},
     {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet."}};
-
-// All times are nanoseconds since 1970.
-constexpr std::int64_t kSecond = 1'000'000'000;
-constexpr std::int64_t kWindow = 10 * kSecond;
-constexpr std::int64_t kTimeMax = 9'223'000'000 * kSecond;
-constexpr Duration kLookbackMax = std::chrono::hours(24);
-// The pause after counting the older values is so many times as long as the count took.
-constexpr std::uint64_t kRecountPause = 100;
-
-using WindowCounts = std::map<std::int64_t, std::int64_t, std::greater<>>;
 
 struct Settings : HttpApiSettings {
   std::string database;
@@ -55,7 +45,8 @@ struct Settings : HttpApiSettings {
     b.required("measurement", &Settings::measurement, {1, 1024}, "Measurement to read.");
     b.optional("since", &Settings::since, {}, "Ignore points before this date or time.");
     b.optional("delay", &Settings::delay, 20s, {0s, 8760h}, "Age at which a point is read. A one-off job does not wait.");
-    b.optional("lookback", &Settings::lookback, 15min, {0s, kLookbackMax}, "How long after `delay` a late point is still found.");
+    b.optional("lookback", &Settings::lookback, 15min, {0s, CountedSource::kLookbackMax},
+               "How long after `delay` a late point is still found.");
     b.optional("page_size", &Settings::page_size, 5000, {2, 1'000'000}, "Points per request, unless more share one time.");
     b.optional("poll_interval", &Settings::poll_interval, 10s, {10ms, 24h}, "Wait after all points have been read.");
     b.normalize([](Settings& settings) { require_several_requests(settings.max_requests_per_second); });
@@ -72,21 +63,16 @@ JsonValue series_of(const JsonResponse& response) {
   return json_element(json_element(response.json()["results"])["series"]);
 }
 
-std::int64_t time_of(JsonValue row) {
-  const auto time = parse_rfc3339_time(json_element(row).text());
-  if (time && std::abs(time->seconds) <= kTimeMax / kSecond) return (time->seconds * kSecond) + time->nanoseconds;
-  throw ConnectorError("http.invalid_response", "a point has the invalid time \"" + std::string(json_element(row).text()) + '"');
-}
-
-// The offsets are "top", up to which reads are planned; "count START" for each recent window; and a stack of planned reads, with its
-// height in "reads" and the ranges in "from N" and "to N". "older" is the number of values before "floor", where the windows start.
-class InfluxdbSource final : public PagedSource {
+class InfluxdbSource final : public CountedSource {
  public:
   using Config = Settings;
   static constexpr Descriptor kDescriptor{.id = "influxdb_source", .summary = "Reads an InfluxDB measurement"};
 
   InfluxdbSource(const Settings& settings, Context& context)
-      : PagedSource(context, {.poll_interval = settings.poll_interval, .bookmarks = true}),
+      : CountedSource(context, {.poll_interval = settings.poll_interval,
+                                .delay = settings.delay,
+                                .lookback = settings.lookback,
+                                .backfill_code = "influxdb.backfill"}),
         settings_(settings),
         api_(settings, context),
         from_(" FROM " + (settings.retention_policy.empty() ? "" : identifier(settings.retention_policy) + '.') +
@@ -94,112 +80,22 @@ class InfluxdbSource final : public PagedSource {
 
  protected:
   void connect() override {
-    check_connectivity(context(), settings_.connect.policy(), [this] { list_fields(); });
+    check_connectivity(context(), settings_.connect.policy(), [this] { refresh(); });
   }
 
-  Page fetch(const PageRequest& request) override {
-    Offsets offsets = offsets_from_token(request.page_token);
-    Page page;
-    if (offsets["reads"] <= 0) {
-      offsets = plan(offsets);
-      has_planned_ = true;
-    } else {
-      const std::string from = "from " + std::to_string(offsets["reads"]);
-      const std::string to = "to " + std::to_string(offsets["reads"]);
-      page.items = read(offsets[from], offsets[to], settings_.page_size);
-      if (offsets[from] == offsets[to]) --offsets["reads"];
-    }
-    page.caught_up = has_planned_ && offsets["reads"] == 0;
-    page.next_token = offsets_to_token(offsets);
-    return page;
+  WindowCounts count_windows(std::int64_t from, std::int64_t to) override {
+    return count_values(between(from, to) + " GROUP BY time(10s) fill(none)");
   }
 
- private:
-  // Plans to read the new windows, and those whose counts have changed. Counting comes first, so a write during a read changes a count.
-  Offsets plan(Offsets stored) {
-    const auto whole_windows = [](std::chrono::nanoseconds time) { return time.count() / kWindow * kWindow; };
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    const Duration span = context().is_one_off() ? std::min(settings_.delay + settings_.lookback, kLookbackMax) : settings_.lookback;
-    const std::int64_t lookback = whole_windows(span + std::chrono::nanoseconds(kWindow - 1));
-    const std::int64_t top = context().is_one_off() ? whole_windows(now) + kWindow : whole_windows(now - settings_.delay);
-    // If the clock was set back, the windows above `top` are read again once they are due.
-    const std::int64_t old_top = stored.contains("top") ? std::clamp(stored["top"], -kTimeMax, top) : -kTimeMax;
-    WindowCounts counts;
-    for (const auto& [from, to] :
-         {std::pair(old_top - lookback - kWindow, old_top), std::pair(std::max(old_top, top - lookback - kWindow), top)}) {
-      if (from == to || to == -kTimeMax) continue;
-      counts.merge(count_values(between(from, to) + " GROUP BY time(10s) fill(none)"));
-    }
-    Offsets next{{"top", top}, {"reads", 0}};
-    const auto add_read = [&](std::int64_t from, std::int64_t to) {
-      const std::string number = std::to_string(++next["reads"]);
-      next.insert({{"from " + number, from}, {"to " + number, to}});
-    };
-    if (old_top < top) add_read(old_top, top);
-    for (const auto& [start, count] : counts) {
-      const std::string name = "count " + std::to_string(start / kSecond);
-      if (start < old_top && stored[name] != count) add_read(start, start + kWindow);
-      next[name] = count;
-    }
-    if (next["reads"] > 0) list_fields();
-    next["floor"] = stored.contains("floor") ? stored["floor"] : -kTimeMax;
-    next["older"] = stored["older"];
-    watch_older(next, counts, {old_top - lookback - kWindow, old_top}, top - lookback - kWindow);
-    return next;
-  }
-
-  // Reports a rise in the number of values below the windows, and moves "floor" to `new_floor`. `counts` covers the range `counted`.
-  void watch_older(Offsets& offsets, const WindowCounts& counts, std::pair<std::int64_t, std::int64_t> counted, std::int64_t new_floor) {
-    const std::uint64_t start_ns = context().monotonic_ns();
-    const bool is_due = start_ns >= recount_ns_;
-    if (recount_failed_ && !is_due) return;
-    std::int64_t& floor = offsets["floor"];
-    std::int64_t& older = offsets["older"];
-    try {
-      const std::int64_t found = is_due ? total(-kTimeMax, floor) : older;
-      if (found > older) {
-        context().raise_condition(
-            {.code = "influxdb.backfill",
-             .text = "points were written too late for `lookback`, and may be missing; new values: " + std::to_string(found - older),
-             .hint = "set `since` to the start of the backfill and run `sluice state reset`; if it recurs, raise `lookback`"});
-      }
-      older = found;
-      if (floor == counted.first) {
-        floor = std::min(new_floor, counted.second);
-        for (const auto& [start, count] : counts) older += start < floor ? count : 0;
-      }
-      older += total(floor, new_floor) - total(new_floor, floor);
-      floor = new_floor;
-      recount_failed_ = false;
-      context().clear_condition("influxdb.backfill", "check");
-    } catch (const ConnectorError& error) {
-      list_fields();           // throws if the whole server is failing
-      recount_failed_ = true;  // a measurement that is too large to count is still read
-      context().set_condition({.code = "influxdb.backfill",
-                               .subject = "check",
-                               .text = "cannot check for backfilled points: " + error.outcome().text,
-                               .hint = "if it lasts, raise `timeout`, or set `since` so that fewer points are counted"});
-    }
-    if (is_due || recount_failed_) recount_ns_ = start_ns + ((kRecountPause + 1) * (context().monotonic_ns() - start_ns));
-  }
-
-  WindowCounts count_values(const std::string& clauses) {
-    const JsonResponse response = query("SELECT count(*)" + clauses);
-    WindowCounts counts;
-    for (const JsonValue row : series_of(response)["values"]) {
-      for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
-    }
-    return counts;
-  }
-
-  std::int64_t total(std::int64_t from, std::int64_t to) {
-    if (from >= to) return 0;
+  std::int64_t count_range(std::int64_t from, std::int64_t to) override {
     const WindowCounts counts = count_values(between(from, to));
     return counts.empty() ? 0 : counts.begin()->second;
   }
 
+  std::vector<Item> read(std::int64_t& from, std::int64_t to) override { return read_page(from, to, settings_.page_size); }
+
   // A field can have another type in each shard. `SELECT *` then rounds its integers, and omits its strings and booleans.
-  void list_fields() {
+  void refresh() override {
     const JsonResponse response = query("SHOW FIELD KEYS" + from_);
     std::multimap<std::string, std::string> types;
     for (const JsonValue row : series_of(response)["values"]) types.emplace(json_element(row).text(), json_element(row, 1).text());
@@ -221,14 +117,30 @@ class InfluxdbSource final : public PagedSource {
                              .text = "the measurement " + settings_.measurement + " has no points"});
   }
 
+ private:
+  static std::int64_t time_of(JsonValue row) {
+    const auto time = parse_rfc3339_time(json_element(row).text());
+    if (time && std::abs(time->seconds) <= kTimeMax / kSecond) return (time->seconds * kSecond) + time->nanoseconds;
+    throw ConnectorError("http.invalid_response", "a point has the invalid time \"" + std::string(json_element(row).text()) + '"');
+  }
+
+  WindowCounts count_values(const std::string& clauses) {
+    const JsonResponse response = query("SELECT count(*)" + clauses);
+    WindowCounts counts;
+    for (const JsonValue row : series_of(response)["values"]) {
+      for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
+    }
+    return counts;
+  }
+
   // Returns the next points before `to`, and moves `from` past them. Points with one time have no order, so no page ends among them.
-  std::vector<Item> read(std::int64_t& from, std::int64_t to, std::size_t limit) {
+  std::vector<Item> read_page(std::int64_t& from, std::int64_t to, std::size_t limit) {
     const JsonResponse response = query(select_ + between(from, to) + " LIMIT " + std::to_string(limit));
     const JsonValue series = series_of(response);
     std::vector<JsonValue> rows;
     for (const JsonValue row : series["values"]) rows.push_back(row);
     const std::int64_t end = rows.size() < limit ? to : time_of(rows.back());
-    if (!rows.empty() && time_of(rows.front()) == end) return read(from, to, 2 * limit);
+    if (!rows.empty() && time_of(rows.front()) == end) return read_page(from, to, 2 * limit);
     std::vector<Item> items;
     for (const JsonValue row : rows) {
       if (const std::int64_t time = time_of(row); time < end)
@@ -287,9 +199,6 @@ class InfluxdbSource final : public PagedSource {
   std::string select_;
   std::map<std::string, std::string, std::less<>> aliases_;  // of the fields with several types
   std::set<std::string, std::less<>> floats_;                // the fields whose numbers are all floats
-  std::uint64_t recount_ns_ = 0;
-  bool recount_failed_ = false;
-  bool has_planned_ = false;
 };
 
 }  // namespace
