@@ -45,11 +45,11 @@ class Copies:
 
     def test_a_table_travels_through_sqlite_and_a_file(self):
         self.tables = self.tables[:1]
-        for number, options in enumerate((["--key", "id", "--type", "total=decimal(8,2)"], ["--replace"], ["--upsert"])):
+        for number, options in enumerate((["--key", "id"], ["--replace"], ["--upsert"])):
             self.change_source()
             self.copy(self.source.url, f"{number}.db", "--table", "items_0")
             self.copy(f"{number}.db", f"{number}.csv", "--table", "items_0")
-            self.copy(f"{number}.csv", self.target.url, "--table", "items_0", *options)
+            self.copy(f"{number}.csv", self.target.url, "--table", "items_0", "--type", "total=decimal(8,2)", *options)
             self.assert_copied()
 
 
