@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The round trips and connections of postgres_sink in a mirror, through a proxy."""
+import subprocess
 import threading
 from urllib.parse import urlsplit
 
@@ -64,6 +65,29 @@ class RoundTrips(ProxiedSink):
         job.daemon.kill()
         job.source(*("".join(f"UPDATE {t} SET v = v || {n}; DELETE FROM {t} WHERE id = {n};" for t in tables) for n in range(1, 6)))
         self.assertLessEqual(self.trips_to_catch_up(job, tables, records + 95 * len(tables)), 60)
+
+
+class CopyTrips(ProxiedSink):
+    def check_copies(self, rows: int, first_max: int, replace_max: int) -> None:
+        tables = [f"t{n}" for n in range(10)]
+        job = self.job("".join(f"CREATE TABLE {t} (id int PRIMARY KEY, v text); INSERT INTO {t} SELECT generate_series(1, {rows}), '{t}';" for t in tables))
+        proxy = self.route(job)
+        command = ["env", f"XDG_STATE_HOME={job.daemon.root}", job.daemon.program, "copy", job.source.uri(), job.sink["connection"]]
+        for options, trips_max in ([], first_max), (["--replace"], replace_max):
+            job.source("".join(f"UPDATE {t} SET id = id + {rows}, v = 'moved' WHERE id % 7 = 0;" for t in tables))
+            before = proxy.trips
+            subprocess.run(command + options, check=True, timeout=120)
+            print(f"{proxy.trips - before} round trips for tables of {rows} rows with {options}")
+            self.assertLessEqual(proxy.trips - before, trips_max)
+            for table in tables:
+                self.assertEqual((job.target(DIGEST.format(table)), job.target.key(table)), (job.source(DIGEST.format(table)), ["id"]))
+        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_reload'"), [])
+
+    def test_tables_in_row_blocks(self) -> None:
+        self.check_copies(3000, first_max=300, replace_max=315)
+
+    def test_small_tables(self) -> None:
+        self.check_copies(20, first_max=170, replace_max=250)
 
 
 class Jobs(ProxiedSink):

@@ -25,6 +25,10 @@ constexpr const char* kDroppableKey = R"(
       AND NOT EXISTS (SELECT FROM pg_partition_tree(conindid) JOIN pg_index p ON p.indexrelid = relid WHERE level > 0 AND p.xmin <> x.xmin)
       AND x.reltablespace = c.reltablespace AND NOT EXISTS (SELECT FROM pg_description WHERE objoid IN (k.oid, x.oid)))";
 
+constexpr const char* kTableLackingKey =
+    "SELECT oid, relkind = 'r' FROM pg_class c WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') "
+    "  AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)";
+
 // The server abandons the build of a killed sink, whose locks would block its successor. Not every server has this setting.
 constexpr const char* kKeyBuildSettings =
     "SELECT set_config(name, '1s', true) FROM pg_settings WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'";
@@ -39,12 +43,16 @@ constexpr const char* kDeleteRepeatedRows = R"(
 
 }  // namespace
 
-bool DeferredKeys::drop(const std::string& table) {
+bool DeferredKeys::drop(const std::string& table, const std::function<void()>& expect_reads) {
   const Rows key = sql_.query(kDroppableKey, {table});
   if (key.empty()) return false;
   try {
-    sql_.query(fmt::format("SAVEPOINT sluice_key; LOCK TABLE {0} NOWAIT; ALTER TABLE {0} DROP CONSTRAINT {1}; RELEASE sluice_key", table,
-                           quote(key.view(0, 0))));
+    sql_.enqueue("SAVEPOINT sluice_key");
+    sql_.enqueue(fmt::format("LOCK TABLE {} NOWAIT", table));
+    sql_.enqueue(fmt::format("ALTER TABLE {} DROP CONSTRAINT {}", table, quote(key.view(0, 0))));
+    expect_reads();
+    sql_.enqueue("RELEASE sluice_key");
+    sql_.settle();
     return true;
   } catch (const SqlError&) {
     sql_.query("ROLLBACK TO sluice_key; RELEASE sluice_key");
@@ -52,11 +60,12 @@ bool DeferredKeys::drop(const std::string& table) {
   }
 }
 
+void DeferredKeys::expect_build(const std::string& table) {
+  sql_.expect(kTableLackingKey, {table});
+}
+
 void DeferredKeys::build(const std::string& table, const sql::TrackedTable& tracked, bool discards_rows) {
-  const Rows lacking = sql_.query(
-      "SELECT oid, relkind = 'r' FROM pg_class c WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') "
-      "  AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)",
-      {table});
+  const Rows lacking = sql_.read(kTableLackingKey, {table});
   if (lacking.empty()) return;
   const std::string own_rows = (lacking.flag(0, 1) ? "ONLY " : "") + table;
   if (const auto last = failures_.find(table); last != failures_.end() && !discards_rows && context_.monotonic_ns() < last->second.retry_ns)

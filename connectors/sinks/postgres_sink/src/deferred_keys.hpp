@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -14,8 +15,10 @@ class DeferredKeys {
  public:
   DeferredKeys(Connection& sql, const Context& context) : sql_(sql), context_(context) {}
 
-  // Returns false if the table is in use, or if something needs its key.
-  [[nodiscard]] bool drop(const std::string& table);
+  // Returns false if the table is in use, or if something needs its key. `expect_reads` queues reads behind the change.
+  [[nodiscard]] bool drop(const std::string& table, const std::function<void()>& expect_reads);
+  // Queues the first read of a build that may follow.
+  void expect_build(const std::string& table);
   void build(const std::string& table, const sql::TrackedTable& tracked, bool discards_rows);
 
  private:

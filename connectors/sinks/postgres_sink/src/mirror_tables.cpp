@@ -91,6 +91,14 @@ void MirrorTables::expect_definition(const std::string& sql_name) {
   SchemaFollower::expect(sql_, sql_name);
 }
 
+void MirrorTables::expect_next_beginning() {
+  if (beginning_.empty()) return;
+  expect_definition(beginning_.front());
+  sql_.expect(sql::SourceRow::list_statement());
+  sql_.expect(kHasSuspendedTable);
+  sql_.expect(pg_dump::kHasMoveRecords);
+}
+
 std::vector<sql::Session::Rows> MirrorTables::read_ahead(const std::vector<std::string>& statements,
                                                          const std::vector<sql::UpcomingTable>& tables) {
   writer_.run_ahead();
@@ -105,13 +113,10 @@ std::vector<sql::Session::Rows> MirrorTables::read_ahead(const std::vector<std::
     const std::string sql_name = qualified(upcoming.target);
     sql_.expect(table_state_query(), {sql_name});
     if (!writer_.knows(schema, name)) TargetTable::expect(sql_, sql_name);
-    if (upcoming.begins) expect_definition(sql_name);
+    if (upcoming.begins) expect_definition(beginning_.emplace_back(sql_name));
+    if (upcoming.has_marker && !upcoming.begins) keys_.expect_build(sql_name);
   }
-  if (std::ranges::any_of(tables, &sql::UpcomingTable::begins)) {
-    sql_.expect(sql::SourceRow::list_statement());
-    sql_.expect(kHasSuspendedTable);
-    sql_.expect(pg_dump::kHasMoveRecords);
-  }
+  expect_next_beginning();
   sql_.settle();
   return std::move(*results);
 }
@@ -132,6 +137,7 @@ void MirrorTables::start_transaction() {
     if (!is_replica_) sql_.execute("SET CONSTRAINTS ALL DEFERRED");
   }
   empty_.reset();
+  beginning_.clear();
   has_ddl_ = false;
   // The repeated attempt only has to find out which table is locked.
   is_impatient_ = false;
@@ -319,6 +325,7 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
   const std::string sql_name = qualified(change.target);
+  std::erase(beginning_, sql_name);
   writer_.pause();
   expect_definition(sql_name);
   static_cast<void>(table(change.target));  // rejects reserved names
@@ -387,11 +394,11 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   for (const sql::TrackedColumn& column : tracked.columns) {
     if (column.key) append_item(key, checked_name(stored_column_name(column.target_name())));
   }
-  drop_staging(tracked.target);
+  enqueue_staging_drop(tracked.target);
   const std::string staging = staging_name(tracked.target);
-  create_private_table(sql_, staging,
-                       fmt::format("AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging, key, qualified(tracked.target),
-                                   key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
+  sql_.enqueue(fmt::format("CREATE TABLE {} AS SELECT {} FROM {} WITH NO DATA", staging, key, qualified(tracked.target)));
+  sql_.enqueue(fmt::format("ALTER TABLE {} {}", staging, key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
+  make_private(sql_, staging);
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
@@ -445,12 +452,31 @@ void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
     sql_.execute(fmt::format("INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {} s WHERE NOT EXISTS (SELECT FROM {} t WHERE {})",
                              live.sql_name(), names, new_values, source, live.own_rows(), same_key.empty() ? "false" : same_key));
   }
-  drop_staging(tracked.target);
+  enqueue_staging_drop(tracked.target);
+  expect_inspections({tracked.target});
+  expect_next_beginning();
+  sql_.settle();
+}
+
+void MirrorTables::enqueue_staging_drop(const TargetName& target) {
+  writer_.forget();
+  sql_.forget_reads();
+  sql_.enqueue("DROP TABLE IF EXISTS " + staging_name(target));
 }
 
 void MirrorTables::drop_staging(const TargetName& target) {
-  query("DROP TABLE IF EXISTS " + staging_name(target));
-  writer_.forget();
+  enqueue_staging_drop(target);
+  sql_.settle();
+}
+
+std::string MirrorTables::prepare_staged_write(const TargetName& target, WriteOptions options) {
+  if (!options.staging) return "";
+  std::string staging = sql::staging_table(target);
+  if (writer_.knows("", staging)) return staging;
+  writer_.pause();
+  sql_.expect(kCurrentSchemaQuery);
+  TargetTable::expect(sql_, staging_name(target));
+  return staging;
 }
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
@@ -466,7 +492,7 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
     reserved_.rename(change, nullptr, is_system_column);
   }
   use_stored_names(change);
-  const std::string staging = options.staging ? sql::staging_table(target) : "";
+  const std::string staging = prepare_staged_write(target, options);
   writer_.write(
       change,
       {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic, .locates = true});
@@ -475,7 +501,7 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
 bool MirrorTables::write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) {
   before_write(target);
   use_stored_names(first);
-  const std::string staging = options.staging ? sql::staging_table(target) : "";
+  const std::string staging = prepare_staged_write(target, options);
   writer_.send_sets();
   ParallelCopy& parallel = writer_.parallel();
   if (options.may_repeat && parallel.is_large(qualified(target), rows.block.bytes().size()) && !has_ddl_) parallel.allow(qualified(target));
@@ -487,9 +513,9 @@ bool MirrorTables::write_block(const TargetName& target, RowChange& first, const
 
 bool MirrorTables::defer_key(const sql::TrackedTable& tracked) {
   before_ddl();
-  if (!keys_.drop(qualified(tracked.target))) return false;
+  const std::string sql_name = qualified(tracked.target);
+  if (!keys_.drop(sql_name, [&] { expect_definition(sql_name); })) return false;
   writer_.forget();
-  expect_definition(qualified(tracked.target));
   return true;
 }
 
@@ -499,6 +525,7 @@ void MirrorTables::restore_key(const sql::TrackedTable& tracked, bool discards_r
   if (!context_.is_one_off()) writer_.parallel().close();
   keys_.build(qualified(tracked.target), tracked, discards_rows);
   writer_.forget();
+  expect_next_beginning();
 }
 
 bool MirrorTables::write_bulk(const sql::BulkOperation& operation, WriteOptions options) {

@@ -69,8 +69,13 @@ class MirrorTables final : public sql::MirrorTarget {
  private:
   Rows query(const std::string& statement, const Connection::Parameters& parameters = {});
   void expect_definition(const std::string& sql_name);
+  // Queues again what read_ahead has read for the next table that begins. Call after DDL has discarded the connection's reads.
+  void expect_next_beginning();
+  // The name of the staging table if the write goes there, or else nothing. Queues the reads that its first row needs.
+  [[nodiscard]] std::string prepare_staged_write(const TargetName& target, WriteOptions options);
   [[nodiscard]] TargetTable& table(const TargetName& target);
   [[nodiscard]] std::string staging_name(const TargetName& target) const;
+  void enqueue_staging_drop(const TargetName& target);
   void before_ddl();
   void before_write(const TargetName& target);
   void suspend(const TargetName& target, bool empties);
@@ -87,6 +92,7 @@ class MirrorTables final : public sql::MirrorTarget {
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
+  std::vector<std::string> beginning_;  // the tables whose snapshots have yet to begin in this transaction
   sql::ReservedColumns reserved_;
   std::map<TargetName, bool> long_names_;                          // see is_tracked_in_full
   std::map<std::string, std::string, std::less<>> matched_names_;  // see name_of

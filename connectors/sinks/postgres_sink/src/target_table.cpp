@@ -130,7 +130,7 @@ void refuse_source_table(std::string_view sql_name) {
 TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name)
     : sql_(sql),
       config_(config),
-      schema_(schema.empty() ? sql.read("SELECT coalesce(current_schema(), 'public')").text(0, 0) : std::string(schema)),
+      schema_(schema.empty() ? sql.read(kCurrentSchemaQuery).text(0, 0) : std::string(schema)),
       name_(name),
       sql_name_(checked_name(schema_) + '.' + checked_name(name)) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table || name == sql::kTablesTable ||
@@ -343,7 +343,7 @@ void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) 
     append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", wanted.quoted, wanted.type));
   }
   if (actions.empty()) return;
-  sql_.query(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
+  sql_.enqueue(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
   load();
 }
 

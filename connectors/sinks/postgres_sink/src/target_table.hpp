@@ -14,6 +14,8 @@
 
 namespace sluice::postgres {
 
+inline constexpr const char* kCurrentSchemaQuery = "SELECT coalesce(current_schema(), 'public')";
+
 using sql::Column, sql::Field, sql::RowChange;
 
 [[noreturn]] inline void reject_record(std::string reason) {
