@@ -55,12 +55,14 @@ std::string as_type_pattern(std::string name) {
 
 // to_regtype accepts only a type name, so the second statement is safe.
 std::string CutoverPlanner::canonical_type(const std::string& type) {
+  if (const auto known = canonical_types_.find(type); known != canonical_types_.end()) return known->second;
   try {
     const bool is_plain = sql::lower_case(type).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_ .,()[]") == std::string::npos;
     if (is_plain && !sql_.query("SELECT to_regtype($1)", {type}).is_null(0, 0)) {
       const Rows value = sql_.query("SELECT NULL::" + type);
-      return sql_.query("SELECT format_type($1, $2)", {std::to_string(PQftype(value.get(), 0)), std::to_string(PQfmod(value.get(), 0))})
-          .text(0, 0);
+      const Rows spelled =
+          sql_.query("SELECT format_type($1, $2)", {std::to_string(PQftype(value.get(), 0)), std::to_string(PQfmod(value.get(), 0))});
+      return canonical_types_[type] = spelled.text(0, 0);
     }
   } catch (const SqlError& error) {
     compare::reject_request(fmt::format("`{}` is not a type of the target: {}", type, error.what()));
@@ -102,13 +104,14 @@ std::string CutoverPlanner::first_type(const cutover::Column& source) {
 
 // The sink adds the primary key.
 void CutoverPlanner::plan_table(const cutover::TableName& wanted) {
-  const auto exists = [&](const cutover::TableName& other) { return !sql_.query("SELECT to_regclass($1)", {name(other)}).is_null(0, 0); };
+  if (!from_mysql()) return;
   cutover::TableName table = wanted;
   complete(table);
-  if (!from_mysql() || exists(table)) return;
-  if (const cutover::TableName lower{table.schema, sql::lower_case(table.name)};
-      table.may_fold_case && !source().has_namesake && !exists(lower))
-    table = lower;
+  const cutover::TableName lower{table.schema, sql::lower_case(table.name)};
+  const Rows found =
+      sql_.query("SELECT to_regclass($1), to_regclass($2), to_regnamespace($3)", {name(table), name(lower), name(table.schema)});
+  if (!found.is_null(0, 0)) return;
+  if (table.may_fold_case && !source().has_namesake && found.is_null(0, 1)) table = lower;
   std::string columns;
   std::string comments;
   if (!source().comment.empty()) comments = fmt::format(";\nCOMMENT ON TABLE {} IS {}", name(table), literal(source().comment));
@@ -119,7 +122,7 @@ void CutoverPlanner::plan_table(const cutover::TableName& wanted) {
     append_item(columns, fmt::format("\n  {} {}{}", quoted, first_type(column), not_null ? " NOT NULL" : ""), ",");
     if (!column.comment.empty()) comments += fmt::format(";\nCOMMENT ON COLUMN {}.{} IS {}", name(table), quoted, literal(column.comment));
   }
-  if (sql_.query("SELECT to_regnamespace($1)", {name(table.schema)}).is_null(0, 0)) add("CREATE SCHEMA " + name(table.schema));
+  if (found.is_null(0, 2)) add("CREATE SCHEMA " + name(table.schema));
   add(fmt::format("CREATE TABLE {} ({}){}", name(table), columns, comments));
 }
 
@@ -153,6 +156,11 @@ std::string CutoverPlanner::planned_value(const std::string& reference, const cu
   return present.type == planned.type ? reference : converted_value(reference, present.type, planned.type);
 }
 
+bool CutoverPlanner::is_valid_value(const std::string& expression) {
+  if (!valid_values_.contains(expression) && execute("SELECT " + expression).empty()) valid_values_.insert(expression);
+  return valid_values_.contains(expression);
+}
+
 // Empty if there is none, or no translation.
 std::string CutoverPlanner::new_default(const cutover::Column& source, const cutover::Column& target) {
   if (source.default_value.empty()) return "";
@@ -167,7 +175,7 @@ std::string CutoverPlanner::new_default(const cutover::Column& source, const cut
     value = cutover::is_number_type(target.type) && cutover::is_number(*text) ? *text : literal(*text);
   }
   // One bad default would fail the statement that changes all columns.
-  if (value && (target.type == "enum" || execute(fmt::format("SELECT ({})::{}", *value, target.type)).empty())) return *value;
+  if (value && (target.type == "enum" || is_valid_value(fmt::format("({})::{}", *value, target.type)))) return *value;
   note_default(source);
   return "";
 }

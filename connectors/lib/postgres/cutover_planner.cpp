@@ -2,12 +2,14 @@
 #include "connectors/lib/postgres/cutover_planner.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/column_conversions.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
+#include "connectors/lib/postgres/pipeline.hpp"
 #include "connectors/lib/postgres/schema_reader.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 
@@ -91,23 +93,60 @@ void CutoverPlanner::complete(cutover::TableName& table) {
   table.name.resize(stored_name(table.name).size());
 }
 
+// Keeps nothing if the plan of one table could change another.
+void CutoverPlanner::read_expected() {
+  std::vector<SchemaRequest> requests;
+  for (cutover::TableName& table : std::exchange(expected_, {})) {
+    complete(table);
+    requests.push_back({.name = std::move(table)});
+  }
+  const auto shares_sequence = [](const cutover::Column& column) { return column.sequence.kind == Sequence::Kind::kShared; };
+  try {
+    auto request = requests.begin();
+    for (cutover::Table& table : read_schemas(sql_, requests)) {
+      const std::string key = name((request++)->name);
+      if (std::ranges::any_of(table.columns, shares_sequence) || read_ahead_.contains(key)) return read_ahead_.clear();
+      read_ahead_[key] = std::move(table);
+    }
+  } catch (const RecordError&) {
+    read_ahead_.clear();  // a missing table fails in its turn
+  }
+}
+
+// Tables from PostgreSQL can share sequences and indexes, so each is read after the changes to the previous one.
 cutover::Table CutoverPlanner::read(cutover::TableName& table, bool with_database) {
   complete(table);
+  target_facts_.reset();
+  if (from_mysql() && !with_database) {
+    if (!expected_.empty()) read_expected();
+    if (const auto known = read_ahead_.find(name(table)); known != read_ahead_.end()) return known->second;
+  }
   return read_schema(sql_, table, with_database);
+}
+
+const CutoverPlanner::TargetFacts& CutoverPlanner::target_facts() {
+  if (target_facts_) return *target_facts_;
+  const std::string invalid = fmt::format("(SELECT indexrelid FROM pg_index WHERE indrelid = {} AND NOT indisvalid)", target_oid());
+  Pipeline queries(sql_);
+  queries.add("SELECT conname FROM pg_constraint WHERE conrelid = " + target_oid());
+  queries.add(
+      fmt::format("SELECT relname FROM pg_class WHERE relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = {}) AND oid NOT IN {}",
+                  target_oid(), invalid));
+  queries.add("SELECT relname FROM pg_class WHERE oid IN " + invalid);
+  queries.add("SELECT 1 FROM pg_class WHERE relkind = 'p' AND oid = " + target_oid());
+  const std::vector<Rows> rows = queries.run();
+  return target_facts_.emplace(TargetFacts{.constraints = first_fields(rows[0]),
+                                           .relations = first_fields(rows[1]),
+                                           .invalid_indexes = first_fields(rows[2]),
+                                           .is_partitioned = !rows[3].empty()});
 }
 
 // create_index replaces the invalid index that an interrupted build has left.
 CutoverPlanner::Names CutoverPlanner::names_in_use(NameSpace space) {
-  const std::string relations = fmt::format(
-      "UNION SELECT relname FROM pg_class WHERE relnamespace = (SELECT relnamespace FROM pg_class WHERE oid = {0}) "
-      "AND oid NOT IN (SELECT indexrelid FROM pg_index WHERE indrelid = {0} AND NOT indisvalid)",
-      target_oid());
-  return query(
-      fmt::format("SELECT conname FROM pg_constraint WHERE conrelid = {} {}", target_oid(), space == NameSpace::kIndex ? relations : ""));
-}
-
-bool CutoverPlanner::is_partitioned() {
-  return !query("SELECT 1 FROM pg_class WHERE relkind = 'p' AND oid = " + target_oid()).empty();
+  const TargetFacts& facts = target_facts();
+  Names names = facts.constraints;
+  if (space == NameSpace::kIndex) names.insert(names.end(), facts.relations.begin(), facts.relations.end());
+  return names;
 }
 
 std::string CutoverPlanner::shown_value(const std::string& value, std::string_view type) const {
@@ -228,11 +267,7 @@ cutover::Statement CutoverPlanner::create_index(const Index& index) {
   const std::string full_name = name({target_name().schema, index.name});
   const bool is_concurrent = is_live() && !is_partitioned();
   cutover::Statement statement;
-  if (!query(fmt::format("SELECT 1 FROM pg_index WHERE indexrelid = to_regclass({}) AND indrelid = {} AND NOT indisvalid",
-                         literal(full_name), target_oid()))
-           .empty()) {
-    statement.steps.push_back(drop_index(index));
-  }
+  if (std::ranges::count(target_facts().invalid_indexes, index.name) > 0) statement.steps.push_back(drop_index(index));
   if (index.is_constraint && !is_concurrent) {
     statement.steps.push_back(
         alteration(fmt::format("ADD CONSTRAINT {} UNIQUE{} ({}){}{}", name(index.name), nulls, parts, included, cutover::deferral(index))));

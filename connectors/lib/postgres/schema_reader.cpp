@@ -195,10 +195,7 @@ std::vector<cutover::Note> read_notes(const Rows& rows) {
   return notes;
 }
 
-struct SchemaRequest {
-  cutover::TableName name;
-  bool with_schema = false;
-};
+}  // namespace
 
 std::vector<cutover::Table> read_schemas(Connection& sql, const std::vector<SchemaRequest>& requests) {
   Pipeline queries(sql);
@@ -230,8 +227,6 @@ std::vector<cutover::Table> read_schemas(Connection& sql, const std::vector<Sche
   read_sequence_positions(sql, tables);
   return tables;
 }
-
-}  // namespace
 
 cutover::Table read_schema(Connection& sql, const cutover::TableName& name, bool with_schema) {
   return std::move(read_schemas(sql, {{name, with_schema}}).front());

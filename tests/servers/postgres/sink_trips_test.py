@@ -90,6 +90,28 @@ class CopyTrips(ProxiedSink):
         self.check_copies(20, first_max=170, replace_max=250)
 
 
+class TranslatedSchema(ProxiedSink):
+    def mysql_table(self, number: int) -> dict[str, object]:
+        columns = [{"name": "id", "type": "int", "not_null": True, "sequence": {"kind": "identity", "last_value": 7}},
+                   {"name": "parent", "type": "int"}, {"name": "v", "type": "int", "default": "5", "wanted_type": "bigint"}]
+        indexes = [{"name": f"by_{column}", "parts": [{"column": column}], "unique": True} for column in ("id", "v")]
+        key = {"name": "up", "columns": ["parent"], "parent_schema": "public", "parent": f"t{number // 2}", "parent_columns": ["id"]}
+        return {"schema": "public", "name": f"t{number}", "table": {"dialect": "mysql", "columns": columns, "indexes": indexes, "foreign_keys": [key]}}
+
+    def test_plans_share_their_reads(self) -> None:
+        job = self.job("CREATE TABLE items (id int PRIMARY KEY)")
+        proxy = self.route(job)
+        self.wait_until_equal(job.start(), ["items"])
+        tables, before = [self.mysql_table(n) for n in range(20)], proxy.trips
+        for stage in "create", "table", "analyze", "foreign_keys":
+            job.daemon.post(f"connectors/{job.sink_key}/actions/cutover", stage=stage, apply=True, jobs=1, tables=tables)
+        print(f"{proxy.trips - before} round trips for the schema of {len(tables)} tables")
+        kinds = "SELECT contype::text, count(*) FROM pg_constraint WHERE conrelid::regclass::text ~ '^t[0-9]' AND contype <> 'n' GROUP BY 1 ORDER BY 1"
+        self.assertEqual(job.target(kinds), [("f", 20), ("u", 40)])
+        self.assertEqual(job.target("INSERT INTO t19 DEFAULT VALUES RETURNING id, v, pg_typeof(v)::text"), [(7, 5, "bigint")])
+        self.assertLessEqual(proxy.trips - before, 120 + 12 * len(tables))
+
+
 class Jobs(ProxiedSink):
     def large_table(self) -> MirrorJob:
         job = self.job(LARGE, mirror_protocol=2, snapshot_only=True)
