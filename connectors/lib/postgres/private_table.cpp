@@ -47,7 +47,7 @@ std::string marking_statements(const std::string& table, const Rows& changes) {
 }
 
 void mark_and_revoke(Connection& sql, const char* query, const std::string& table) {
-  if (const Rows changes = sql.read_once(privilege_query(query, table)); !changes.empty()) sql.query(marking_statements(table, changes));
+  if (const Rows changes = sql.query(privilege_query(query, table)); !changes.empty()) sql.query(marking_statements(table, changes));
 }
 
 }  // namespace

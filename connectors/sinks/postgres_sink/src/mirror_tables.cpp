@@ -394,11 +394,11 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   for (const sql::TrackedColumn& column : tracked.columns) {
     if (column.key) append_item(key, checked_name(stored_column_name(column.target_name())));
   }
-  enqueue_staging_drop(tracked.target);
+  drop_staging(tracked.target);
   const std::string staging = staging_name(tracked.target);
-  sql_.enqueue(fmt::format("CREATE TABLE {} AS SELECT {} FROM {} WITH NO DATA", staging, key, qualified(tracked.target)));
-  sql_.enqueue(fmt::format("ALTER TABLE {} {}", staging, key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
-  make_private(sql_, staging);
+  create_private_table(sql_, staging,
+                       fmt::format("AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging, key, qualified(tracked.target),
+                                   key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
