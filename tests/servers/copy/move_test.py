@@ -83,6 +83,7 @@ class OneOff(MoveCase):
         self.old(PARENTS + "".join(f";CREATE FUNCTION f{n}() RETURNS text LANGUAGE sql AS $$SELECT '{'x' * 300_000}'$$" for n in range(8)))
         self.new("CREATE VIEW ours AS SELECT 1")
         notes = self.copy(OLD, NEW, "--with-schema")["not_carried_over"]
+        notes = [note for note in notes if note["object"] != "ACL public.TABLE ours"]  # from a hosted server's default privileges
         self.assertEqual([(note["reason"], note["object"]) for note in notes], [("Only the target has it", "VIEW public.ours")])
         self.new("DROP VIEW ours")
         self.assert_moved(INSERT)
