@@ -20,6 +20,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "The connector needs its secret state, such as a refresh token. Only a running daemon of version 0.3 or later provides it."},
       {"csv.guessed_header", kInvalidInput,
        "The CSV reader skipped lines that look like a title. If they are data, set `csv.header_line` to the line of the header."},
+      {"mirror.replaced_rows", kInvalidInput,
+       "A mirror has replaced rows that it did not write. Set `keep_existing_rows = true` to refuse such a table instead."},
       {"load.refused", kInvalidInput, "The database has refused a load of `sluice copy`. Correct the cause, and run the command again."},
       // Values that do not fit their columns.
       {"value.key", kInvalidInput,

@@ -378,6 +378,7 @@ void CopyWatch::on_log(logging::Level level, std::string_view connector, std::st
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
   const auto has_code = [&](std::string_view code) { return message.contains(fmt::format(" [{}]", code)); };
   if (!job_.options.bad_rows.empty() && has_code("pipeline.dead_lettered")) return;
+  if (job_.options.replace && has_code("mirror.replaced_rows")) return;
   if (has_code(pipeline::kSinkBehindCode) && !job_.options.follow) return;
   const std::string text =
       connector.empty() ? std::string(message)

@@ -24,10 +24,12 @@ std::string type_with_collation(const TrackedColumn& column) {
 
 }  // namespace
 
-// `sluice copy --replace` would print a warning as a problem. The daemon has warned a one-off job file before its start.
+// The daemon has warned a one-off job file before its start.
 void LossLog::note_replaced_rows(const TargetName& target) {
-  log_once(context_.is_one_off() ? LogLevel::kInfo : LogLevel::kWarn,
-           fmt::format("replacing the rows of {} that this sink has not written, because `keep_existing_rows` is off", target.label()));
+  log_once(
+      context_.is_one_off() ? LogLevel::kInfo : LogLevel::kWarn,
+      fmt::format("replacing the rows of {} that this sink has not written, because `keep_existing_rows` is off [mirror.replaced_rows]",
+                  target.label()));
 }
 
 void LossLog::note_types(Target& target, const TargetName& name, const std::vector<TrackedColumn>& columns) {
