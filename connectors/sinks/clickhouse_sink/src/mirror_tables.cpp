@@ -208,7 +208,8 @@ void MirrorTables::copy_additions(const MirrorTable& from, const mirror::Table& 
   context_.sync_conditions();
 }
 
-void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& column_change, bool native) {
+void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& column_change, bool native,
+                         const std::function<void()>& before_removal) {
   using Kind = mirror::ColumnChange::Kind;
   const auto& [kind, before, after] = column_change;
   const auto run = [&](const std::string& action) { change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), action)); };
@@ -249,6 +250,7 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
     throw TransientError(std::string(mirror::kValuesLost),
                          fmt::format("the source has changed column {}, which is in the sorting key of table {}", before.name, table.name));
   }
+  if (kind != Kind::kRetype) before_removal();
   run(action);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -56,7 +57,8 @@ class MirrorTables {
   // The new table gets what the owner has added to `replaced`. A lasting condition names anything that it cannot have.
   void create(const mirror::Table& table, const MirrorTable* replaced = nullptr);
   // Does nothing if the table has the change. Throws an error with the code kValuesLost if only a new table can have it.
-  void alter(const MirrorTable& table, const mirror::ColumnChange& change, bool native);
+  // Calls `before_removal` just before it renames or drops the column.
+  void alter(const MirrorTable& table, const mirror::ColumnChange& change, bool native, const std::function<void()>& before_removal);
   void change(const std::string& statement);
 
  private:

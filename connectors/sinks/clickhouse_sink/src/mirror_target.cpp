@@ -74,12 +74,17 @@ void MirrorTarget::commit() {
   used_.clear();
 }
 
-void MirrorTarget::update_views(const std::string& name) {
+void MirrorTarget::update_views(const std::string& name, const std::string& leaving_column) {
   const MirrorTables::Definition table = tables_.find(name);
   if (!table) return;
   std::vector<std::string> hidden{kVersionColumn, kDeletedColumn};
   if (table->is_keyless()) hidden.emplace_back(kRowIdColumn);
-  views_.update(*table, std::move(hidden));
+  if (leaving_column.empty()) return views_.update(*table, std::move(hidden));
+  MirrorTable remaining = *table;
+  remaining.columns.erase(leaving_column);
+  if (remaining.columns.size() == hidden.size()) return;  // a view needs a column
+  hidden.push_back(leaving_column);
+  views_.update(remaining, std::move(hidden));
 }
 
 StoredNames MirrorTarget::names_in(MirrorTables::Definition stored, const mirror::Table& source) {
@@ -202,9 +207,18 @@ void MirrorTarget::create_staging(const mirror::Table& staging) {
 void MirrorTarget::alter(const mirror::Table& table, const mirror::ColumnChange& change) {
   const StoredNames names = names_in(table);
   const MirrorTables::Definition found = tables_.get(locate(table).table);
-  tables_.alter(*found, {.kind = change.kind, .before = as_stored(change.before, names), .after = as_stored(change.after, names)},
-                table.native_types);
-  if (found->has_row_view()) update_views(found->shown);
+  const mirror::ColumnChange stored{
+      .kind = change.kind, .before = as_stored(change.before, names), .after = as_stored(change.after, names)};
+  const auto update_row_view = [&](const std::string& leaving_column) {
+    if (found->has_row_view()) update_views(found->shown, leaving_column);
+  };
+  try {
+    tables_.alter(*found, stored, table.native_types, [&] { update_row_view(stored.before.name); });
+  } catch (const TransientError&) {
+    update_row_view({});  // the table is held, and keeps the column
+    throw;
+  }
+  update_row_view({});
 }
 
 void MirrorTarget::rename(const mirror::Table& from, const std::string& to) {

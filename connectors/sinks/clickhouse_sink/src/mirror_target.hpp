@@ -68,7 +68,8 @@ class MirrorTarget final : public mirror::TableTarget {
   [[nodiscard]] TableColumn as_stored(TableColumn column, const StoredNames& names) const;
   [[nodiscard]] mirror::Table as_stored(mirror::Table table, const StoredNames& names) const;
   void write_stored(const mirror::Table& table, const mirror::RowOperation& operation);
-  void update_views(const std::string& name);
+  // A view stores its list of columns, and `SELECT *` fails while the table lacks one. So a column must leave the views first.
+  void update_views(const std::string& name, const std::string& leaving_column = {});
   // Makes the sink's columns Nullable if the operation leaves them without a value. Returns true if it has changed the table.
   [[nodiscard]] bool relax_columns(const MirrorTable& table, const mirror::Table& source, const mirror::RowOperation& operation);
 

@@ -121,6 +121,7 @@ void TopicViews::update(const Table& table, std::vector<std::string> hidden) {
   // Someone may have dropped the view.
   const bool is_due = table.has_row_view() && views.checked_at + kRowViewCheckInterval <= now;
   if (views.comment == comment && !is_due) return;
+  views.comment.clear();  // a statement can take effect although its response is lost
   const std::string query = current_rows(table, std::move(hidden));
   for (const auto& [view, found] : list(table)) {
     if (found == comment) continue;
