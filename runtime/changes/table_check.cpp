@@ -21,9 +21,11 @@ std::string flagged_cause(const SinkTable& table) {
 }
 
 bool is_request_due(const TableMemory::Requests& made, const std::string& cause, std::chrono::milliseconds now) {
-  if (made.count == 0) return true;
-  if (made.cause == cause || made.count >= kSnapshotRequestsMax) return false;
-  return std::chrono::abs(now - made.last_at) >= (made.count == 1 ? kSecondRequestDelay : kLaterRequestDelay);
+  // A failed request has cost the source no snapshot, so failures have their own delays and limit.
+  const std::int64_t attempts = made.failures > 0 ? made.failures : made.count;
+  if (attempts == 0) return true;
+  if (made.cause == cause || attempts >= kSnapshotRequestsMax) return false;
+  return std::chrono::abs(now - made.last_at) >= (attempts == 1 ? kSecondRequestDelay : kLaterRequestDelay);
 }
 
 bool is_being_read(const TableFacts& facts, const std::string& table) {
@@ -133,7 +135,10 @@ bool TableCheck::request_snapshots(const Causes& causes, const TableFacts& facts
     TableMemory::Requests& made = memory.requests[source_][table];
     if (!is_request_due(made, cause, facts.now)) continue;
     const bool accepted = probe.request_snapshot(table, cause);
-    made = {.cause = accepted ? cause : "", .count = made.count + 1, .last_at = std::chrono::floor<std::chrono::seconds>(facts.now)};
+    made = {.cause = accepted ? cause : "",
+            .count = made.count + (accepted ? 1 : 0),
+            .failures = accepted ? 0 : made.failures + 1,
+            .last_at = std::chrono::floor<std::chrono::seconds>(facts.now)};
     if (accepted) confirmed_.erase(table);
     has_more_requests_ = ++count == kRequestsPerRun;
     if (has_more_requests_) break;

@@ -12,8 +12,12 @@ std::string TableMemory::encode() const {
   boost::json::array requested;
   for (const auto& [source, tables] : requests) {
     for (const auto& [table, made] : tables) {
-      requested.push_back(boost::json::object{
-          {"source", source}, {"table", table}, {"cause", made.cause}, {"count", made.count}, {"last_at", made.last_at.count()}});
+      requested.push_back(boost::json::object{{"source", source},
+                                              {"table", table},
+                                              {"cause", made.cause},
+                                              {"count", made.count},
+                                              {"failures", made.failures},
+                                              {"last_at", made.last_at.count()}});
     }
   }
   return boost::json::serialize(
@@ -28,8 +32,10 @@ TableMemory TableMemory::decode(std::string_view text) {
     for (const boost::json::value& table : items_of(item, "tables")) tables.insert(text_of(table));
   }
   for (const boost::json::value& item : items_of(stored, "requests")) {
-    memory.requests[text_of(item, "source")][text_of(item, "table")] = {
-        .cause = text_of(item, "cause"), .count = integer_of(item, "count"), .last_at = std::chrono::seconds(integer_of(item, "last_at"))};
+    memory.requests[text_of(item, "source")][text_of(item, "table")] = {.cause = text_of(item, "cause"),
+                                                                        .count = integer_of(item, "count"),
+                                                                        .failures = integer_of(item, "failures"),
+                                                                        .last_at = std::chrono::seconds(integer_of(item, "last_at"))};
   }
   return memory;
 }

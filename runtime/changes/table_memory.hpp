@@ -14,8 +14,9 @@ namespace sluice::changes {
 struct TableMemory {
   // The recent requests for one table's snapshot.
   struct Requests {
-    std::string cause{};  // of the last one; empty if it failed, or once the table was whole
-    std::int64_t count = 0;
+    std::string cause{};             // of the last one; empty if it failed, or once the table was whole
+    std::int64_t count = 0;          // of those that the source accepted
+    std::int64_t failures = 0;       // since the last accepted one
     std::chrono::seconds last_at{};  // since the epoch
     friend bool operator==(const Requests&, const Requests&) = default;
   };

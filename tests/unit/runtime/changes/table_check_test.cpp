@@ -160,6 +160,20 @@ TEST_F(MissingTables, ATableThatKeepsBreakingGetsThreeSnapshotsADay) {
   EXPECT_THAT(requested, SizeIs(kSnapshotRequestsMax + 1));
 }
 
+TEST_F(MissingTables, AFailedRequestDoesNotCountAsASnapshot) {
+  for (unsigned loss = 1; loss <= 2; ++loss) {
+    facts.sink_tables.erase("b");
+    accepts = false;
+    run();
+    restart_daemon();
+    accepts = true;
+    run();
+    EXPECT_THAT(requested, SizeIs(2 * loss));
+    make_whole();
+    run(10);
+  }
+}
+
 TEST_F(MissingTables, AFailedRequestBacksOff) {
   accepts = false;
   EXPECT_THAT(run().missing, SizeIs(1));
