@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <cstdlib>
 
+#include <sluice/paging/bookmark.hpp>
 #include <sluice/paging/link.hpp>
 
 #include "connectors/sinks/influxdb_sink/src/timestamp.hpp"

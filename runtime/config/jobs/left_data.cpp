@@ -91,7 +91,7 @@ void remember_job_place(const std::string& job, const fs::path& data_dir, const 
   if (!is_below_own_directory(file)) return;
   std::error_code ignored;
   fs::create_directories(file.parent_path(), ignored);
-  static_cast<void>(files::write_atomically(file, place.string()));
+  [[maybe_unused]] const auto written = files::write_atomically(file, place.string());  // a service may have no writable home
 }
 
 void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::path& data_dir, const Environment& environment,

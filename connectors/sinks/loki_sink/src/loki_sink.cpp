@@ -53,7 +53,7 @@ struct Settings : HttpApiSettings {
     }
     return templates;
   }
-  void validate() const {
+  void validate() const {  // NOLINT(bugprone-derived-method-shadowing-base-method)
     HttpApiSettings::validate();
     static_cast<void>(label_templates());
   }

@@ -57,7 +57,7 @@ struct Settings : HttpApiSettings {
   [[nodiscard]] NameTemplate index_template() const {
     return {"/index", index, {.placeholders = "{stream} or {topic}", .escape = index_characters}};
   }
-  void validate() const {
+  void validate() const {  // NOLINT(bugprone-derived-method-shadowing-base-method)
     HttpApiSettings::validate();
     if (const std::string name = index_template().example(); name != index_characters(name))
       throw ConfigError("/index", '"' + index + "\" is not a valid index name", "use letters, digits, - and _");

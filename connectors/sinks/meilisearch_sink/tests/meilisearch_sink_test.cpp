@@ -36,7 +36,10 @@ class StandIn : public WithProxy<PluginSinkSubject<>> {
   }
 
  private:
-  bool fails_now() { return until_failure_ > 0 && --until_failure_ == 0; }
+  bool fails_now() {
+    if (until_failure_ == 0) return false;
+    return --until_failure_ == 0;
+  }
 
   HttpReply respond(const HttpSeen& request) {
     const std::lock_guard lock(mutex_);
