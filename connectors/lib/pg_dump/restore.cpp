@@ -201,6 +201,7 @@ bool Restore::report_failure(const Definition& source, const std::string& statem
     has_left_out_ = has_left_out_ || (!names_role && source.type != "COMMENT");
     const bool lacks_role = names_role && error.sqlstate() == "42704";
     result_.add_note(is_forbidden || lacks_role ? error.what() : "It needs an object that is not carried over", source.key);
+    if (source.type == "OWNER") result_.add_name("unassigned_owners", source.key);
     return true;
   }
   result_.add_statement(source.key, statement, "failed", error.what());

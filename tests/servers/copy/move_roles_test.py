@@ -89,6 +89,12 @@ class Owners(MoveCase):
         self.sql(SCHEMA)
         self.assert_owned_by_the_user(self.copy(SHOP, NEW, "--with-schema"))
 
+    def test_the_summary_counts_the_objects_that_change_their_owner(self):
+        self.sql("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); GRANT SELECT ON a, b TO app")
+        printed = "".join(self.finish(self.start(SHOP, NEW, "--with-schema")))
+        self.assertIn("the owner of 2 objects", printed)
+        self.assertNotIn("OWNER of", printed)
+
     def test_an_ordinary_user_takes_them_in_a_followed_move(self):
         self.sql(SCHEMA)
         self.stop(self.follow(SHOP, "--with-schema"))

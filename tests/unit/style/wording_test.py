@@ -24,6 +24,7 @@ FOREIGN = {
     "connectors/sinks/elasticsearch_sink/src/bulk_api.cpp": {"pipeline with id"},
     "connectors/sinks/postgres_sink/src/suspended_objects.cpp": {"foreign key"},
     "core/base/error_codes.hpp": {"Code = "},
+    "runtime/app/commands/copy/copy_job.cpp": {"only "},
     "runtime/app/commands/copy/input_files.cpp": {"<!doctype html"},
     "runtime/modules/connect/translation/read.cpp": {"export "},
     "runtime/pipeline/not_running.hpp": {"is not running"},  # from a node of an earlier release

@@ -43,6 +43,9 @@ void MoveReport::add(const json::value& response, const std::string& table) {
   }
   for (const json::value& note : array_field(response, "notes")) add_note(raw_field(note, "reason"), raw_field(note, "object"), table);
   for (const json::value& note : array_field(response, "database_notes")) add_note(raw_field(note, "reason"), raw_field(note, "object"));
+  for (const json::value& key : array_field(response, "unassigned_owners")) {
+    if (key.is_string()) unassigned_owners_.emplace(key.get_string());
+  }
   for (json::value violation : array_field(response, "violations")) {
     violation.as_object()["object"] = raw_field(violation, "object") + (table.empty() ? "" : " of " + table);
     violations_.push_back(std::move(violation));
@@ -62,6 +65,7 @@ void MoveReport::add_problem(const std::string& text, const std::string& hint) {
 void MoveReport::adopt(const MoveReport& plan, bool with_statements) {
   for (const json::value& note : plan.notes_) add_note(raw_field(note, "reason"), raw_field(note, "object"), raw_field(note, "table"));
   for (const json::value& problem : plan.problems_) add_problem(raw_field(problem, "text"), raw_field(problem, "hint"));
+  unassigned_owners_.insert(plan.unassigned_owners_.begin(), plan.unassigned_owners_.end());
   if (!with_statements) return;
   statements_.insert(statements_.end(), plan.statements_.begin(), plan.statements_.end());
   explained_.insert(plan.explained_.begin(), plan.explained_.end());
@@ -108,7 +112,8 @@ std::string MoveReport::notes_text() const {
   for (const auto& [reason, tables] : by_reason) {
     text += fmt::format("  {}:\n", reason);
     for (const auto& [table, objects] : tables) {
-      if (objects.size() > 1 && std::ranges::all_of(objects, [](const std::string& object) { return object.starts_with("OWNER of "); })) {
+      if (objects.size() > 1 &&
+          std::ranges::all_of(objects, [&](const std::string& object) { return unassigned_owners_.contains(object); })) {
         text += fmt::format("    the owner of {} objects, which the target's user owns instead\n", objects.size());
         continue;
       }

@@ -12,7 +12,7 @@ namespace sluice::app {
 // What the stages of a move have done and found. The arrays have the format of `sluice mirror cutover --json`.
 class MoveReport {
  public:
-  // Adds the `statements`, `notes`, `database_notes` and `violations` of a sink's response.
+  // Adds the `statements`, `notes`, `database_notes`, `unassigned_owners` and `violations` of a sink's response.
   void add(const boost::json::value& response, const std::string& table);
   void add_note(const std::string& reason, const std::string& object, const std::string& table = {});
   void add_problem(const std::string& text, const std::string& hint);
@@ -45,6 +45,7 @@ class MoveReport {
   boost::json::array violations_;
   std::set<std::string> known_;  // the notes and problems, so that a repeated stage adds none twice
   std::set<std::string> explained_;
+  std::set<std::string> unassigned_owners_;  // the objects of the notes that the text only counts
 };
 
 }  // namespace sluice::app
