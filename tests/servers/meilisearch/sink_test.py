@@ -75,6 +75,16 @@ class Sink(SinkCases, unittest.TestCase):
         self.drain()
         self.assertEqual([json.loads(row["row"])["id"] for row in self.end.rows()], [1, 1])
 
+    def test_rows_do_not_replace_each_other_in_an_index_with_another_key(self):
+        self.job(primary_key="id")
+        self.drain([{"id": 0}])
+        origin, source = self.from_postgres("tenant int, id int, PRIMARY KEY (tenant, id)")
+        origin.sql("INSERT INTO data VALUES (now(), 1, 1), (now(), 2, 1)")
+        self.job(source.replace("[source", "[sources.rows"))
+        for _ in range(2):
+            self.assertIn("could replace each other", self.daemon.cli("run", "--until-drained", code=1))
+        self.assertEqual(self.end.rows(), [{"id": 0}])
+
     def test_a_wrapped_payload_keeps_its_primary_key(self):
         self.job(primary_key="sku", payload_field="row")
         self.drain([{"sku": "a", "n": 1}, {"sku": "a", "n": 2}])
@@ -95,6 +105,22 @@ class Sink(SinkCases, unittest.TestCase):
         self.addCleanup(server.stop)
         self.job(url=server.url)
         self.assertEqual((self.dead_letters([{"n": 1}]), polls, len(uploads)), ([], [], 2))
+
+    def test_an_isolated_sink_waits_for_a_task_longer_than_its_call_timeout(self):
+        statuses, uploads = ["processing"] * 10 + ["succeeded"], []
+
+        class Slow(QuietHandler):
+            def do_GET(self):
+                self.reply(200, json.dumps({"status": statuses.pop(0)} if self.path.endswith("/tasks/1") else {}))
+
+            def do_POST(self):
+                uploads.append(self.read_body())
+                self.reply(202, '{"taskUid": 1}')
+
+        server = QuietServer(Slow)
+        self.addCleanup(server.stop)
+        self.job(url=server.url, isolation="process", process={"call_timeout": "4s"})
+        self.assertEqual((self.dead_letters([{"n": 1}]), len(uploads)), ([], 1))
 
 
 if __name__ == "__main__":

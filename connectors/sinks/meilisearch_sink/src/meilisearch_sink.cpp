@@ -137,9 +137,9 @@ class MeilisearchSink final : public ChunkedSink {
     const TableSchema* table = schemas_.read(record);
     const std::vector<std::string> names = table != nullptr ? key_names(table->columns) : std::vector<std::string>();
     const std::string origin = table != nullptr ? std::string(batch.origin_of(record).topic) + '/' + table->name : "";
-    if (!names.empty() && key != kOwnKey && configured_key_.empty() && owners_.try_emplace(index, origin).first->second != origin) {
-      throw ConfigError("/index", "rows of " + owners_[index] + " and " + origin + " would replace each other in the index " + index,
-                        "choose a new `index`, or set `primary_key` if " + key + " is unique across the tables");
+    if (!names.empty() && key != kOwnKey && configured_key_.empty() && (!has_index_per_topic_ || names != std::vector{key})) {
+      throw ConfigError("/index", "the index " + index + " has the primary key " + key + ", so different rows could replace each other",
+                        "set `primary_key` if " + key + " is unique across all rows that you send there, or choose a new `index`");
     }
     out += '{';
     if (!row[key].exists()) {
@@ -170,6 +170,7 @@ class MeilisearchSink final : public ChunkedSink {
       const JsonResponse task(result, {});
       if (task.json()["enqueuedAt"].text() != task_.enqueued_at) break;  // a restored server has reused the number
       const std::string_view status = task.json()["status"].text();
+      context().wake();  // an isolated sink must show that a long call is alive
       if (status == "enqueued" || status == "processing") continue;
       const Task ended = std::exchange(task_, {});
       if (status == "succeeded") return;
@@ -197,9 +198,8 @@ class MeilisearchSink final : public ChunkedSink {
   PayloadObject payload_;
   PayloadObject fields_{"", "payload_field, and use an index without a key field"};
   TableSchemaReader schemas_;
-  std::map<std::string, std::string> keys_;    // the primary key of each index
-  std::map<std::string, std::string> owners_;  // the table whose key each index uses
-  Task task_;                                  // outlives a failed poll, so that the retry does not upload the documents again
+  std::map<std::string, std::string> keys_;  // the primary key of each index
+  Task task_;                                // outlives a failed poll, so that the retry does not upload the documents again
 };
 
 }  // namespace
