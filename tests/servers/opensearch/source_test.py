@@ -58,7 +58,7 @@ class Source(polling_source.PollingCase):
         self.call("PUT", "", {"mappings": {"enabled": False}})
         self.call("PUT", "/_doc/a%22b", "{" + fields + "}")
         self.drain(output="ndjson")
-        self.assertEqual(self.lines(), ["{" + fields + rf',"document_id":"a\"b","document_index":"{self.name}"}}'])
+        self.assertEqual(self.lines(), ["{" + fields + rf',"elasticsearch_id":"a\"b","elasticsearch_index":"{self.name}"}}'])
 
     def test_applies_the_query_and_the_filter_of_an_alias(self):
         self.write(range(9))
@@ -77,16 +77,26 @@ class Source(polling_source.PollingCase):
         self.drain()
         self.assertEqual(self.ids(), [0, 1, 2])
 
-    def test_loses_nothing_of_an_index_that_is_closed_during_a_round(self):
+    def test_loses_nothing_of_an_index_that_is_closed_during_rounds(self):
         self.write(range(30))
         self.deploy(page_size=3, max_requests_per_second=4)
         self.daemon.start()
-        wait_for(self.lines, "the first page")
+        for other in 30, 31:
+            count = len(self.lines())
+            wait_for(lambda count=count: len(self.lines()) > count, "a page")
+            self.call("POST", "/_close")
+            self.write([other], "-other")
+            wait_for(lambda other=other: other in self.ids(), "the next round")
+            self.call("POST", "/_open")
+        wait_for(lambda: self.ids() == list(range(32)), "the rest")
+
+    # github.com/logstash-plugins/logstash-input-elasticsearch/issues/40
+    def test_a_closed_index_in_a_list_does_not_stop_the_others(self):
+        self.write([0])
+        self.write([1], "-other")
         self.call("POST", "/_close")
-        self.write([30], "-other")
-        wait_for(lambda: 30 in self.ids(), "the next round")
-        self.call("POST", "/_open")
-        wait_for(lambda: self.ids() == list(range(31)), "the rest")
+        self.drain(index=f"{self.name},{self.name}-other")
+        self.assertEqual(self.ids(), [1])
 
     if Server.product == "opensearch":  # the minimal Elasticsearch has no data streams
         def test_follows_a_data_stream_through_a_rollover(self):

@@ -21,6 +21,9 @@ constexpr Code kCodes[] = {
     {"elasticsearch.incomplete_result", CodeKind::kRetry, "A shard could not be read completely. The source keeps its position."},
     {"elasticsearch.no_index", CodeKind::kNotFound, "No open index matches `index` yet."}};
 
+// A closed index in an alias or a list would otherwise fail the request.
+constexpr std::pair kSkipClosed{"ignore_unavailable", "true"};
+
 struct Settings : HttpApiSettings {
   std::string index;
   std::string query;
@@ -106,7 +109,7 @@ class ElasticsearchSource final : public PagedSource {
     std::deque<Shard> unread = std::exchange(unread_, {});  // a failure starts a new round
     if (unread.empty()) {
       std::tie(offsets, unread) = list_shards(offsets);
-      if (!unread.empty()) require_complete(api_.post_json(url_encode(settings_.index) + "/_refresh", ""));
+      if (!unread.empty()) require_complete(api_.post_json(url_encode(settings_.index) + "/_refresh", "", {kSkipClosed}));
     }
     Page page;
     if (!unread.empty()) {
@@ -116,6 +119,7 @@ class ElasticsearchSource final : public PagedSource {
       // An index that was closed during this round also has no hits, so an empty range is passed only the second time.
       offsets[shard.name] =
           page.items.empty() ? std::clamp(std::exchange(empty_until_[shard.name], reached), offsets[shard.name], reached) : reached;
+      if (!page.items.empty()) empty_until_.erase(shard.name);
       if (reached == shard.end) unread.pop_front();
     }
     page.next_token = offsets_to_token(offsets);
@@ -130,7 +134,7 @@ class ElasticsearchSource final : public PagedSource {
     const std::string path = url_encode(settings_.index);
     const JsonResponse indexes = api_.get_json(path + "/_settings/index.uuid,index.number_of_shards,index.verified_before_close",
                                                {{"expand_wildcards", "open,closed"}});
-    const JsonResponse stats = api_.get_json(path + "/_stats/segments", {{"level", "shards"}});
+    const JsonResponse stats = api_.get_json(path + "/_stats/segments", {{"level", "shards"}, kSkipClosed});
     Offsets offsets;
     std::deque<Shard> unread;
     for (const JsonValue index : indexes.json()) {
@@ -184,8 +188,9 @@ class ElasticsearchSource final : public PagedSource {
         std::to_string(settings_.page_size) + (with_source ? "" : R"(,"_source":false)") +
         R"(,"query":{"bool":{"filter":[{"term":{"_index":)" + quote_json(shard.index) + R"(}},{"range":{"_seq_no":{"gte":)" +
         std::to_string(from) + R"(,"lt":)" + std::to_string(end) + "}}}," + settings_.query + "]}}}";
-    const JsonResponse response = api_.post_json(url_encode(settings_.index) + "/_search", body,
-                                                 {{"preference", shard.preference}, {"allow_partial_search_results", "false"}});
+    const JsonResponse response =
+        api_.post_json(url_encode(settings_.index) + "/_search", body,
+                       {{"preference", shard.preference}, {"allow_partial_search_results", "false"}, kSkipClosed});
     require_complete(response);
     std::vector<Item> items;
     for (const JsonValue hit : require_array(response.json()["hits"], "hits")) {
