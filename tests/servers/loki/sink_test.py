@@ -35,6 +35,14 @@ class Sink(SinkCases, unittest.TestCase):
         self.assertRegex("".join(self.dead_letters([*rows, {"id": 8}])), "too far behind.*Max entry size.*no RFC 3339 time")
         self.assertEqual([row["id"] for row in self.end.rows()], [0, 1, 2, 4, 6, 7])
 
+    # github.com/grafana/loki/issues/9877
+    def test_a_rejected_entry_of_a_backlog_makes_no_dead_letters_of_stored_ones(self):
+        now = datetime.now(UTC)
+        rows = [{"id": n, "at": (now - timedelta(hours=16 - 2 * n)).isoformat(), "text": "x" * (300_000 * (n == 5))} for n in range(8)]
+        self.job(time_field="at")
+        self.assertEqual(len(self.dead_letters(rows)), 1)
+        self.assertEqual([row["id"] for row in self.end.rows()], [0, 1, 2, 3, 4, 6, 7])
+
     def test_a_record_gets_the_labels_that_it_has_fields_for(self):
         self.job(url=self.addresses["url"] + "/loki/api/v1/push", labels={"job": "web", "filename": "", "level": "{field.level}"})
         self.drain('{"level":"a\\"b"}\ntrace\n')

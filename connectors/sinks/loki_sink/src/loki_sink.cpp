@@ -20,7 +20,8 @@ namespace sluice::loki_sink {
 namespace {
 
 constexpr std::string_view kPushPath = "/loki/api/v1/push";
-constexpr std::int64_t kSecondsMax = 9'000'000'000;  // in nanoseconds, it fits into 64 bits
+constexpr std::int64_t kSecondsMax = 9'000'000'000;     // in nanoseconds, it fits into 64 bits
+constexpr std::int64_t kSpanMaxNs = 1'800'000'000'000;  // half of Loki's default window for late entries
 
 constexpr Code kCodes[] = {
     {"loki.not_stored", CodeKind::kRetry, "The response to a push was not 204. Loki blocks the tenant's ingestion, or `url` is not Loki."},
@@ -93,20 +94,26 @@ class LokiSink final : public ChunkedSink {
 
   // After a 400, Loki has stored the valid entries. The bisection sends them again unchanged, so Loki deduplicates them.
   void push(const Batch& batch, std::span<const Record> records) override {
-    std::map<std::string, std::string> entries;  // by labels
-    for (const Record& record : records) append_entry(record, entries[labels_of(batch, record)]);
+    std::map<std::string, Entries> by_labels;
+    for (const Record& record : records) append_entry(record, by_labels[labels_of(batch, record)]);
     std::string streams;
-    for (const auto& [labels, values] : entries)
+    for (const auto& [labels, entries] : by_labels)
       streams.append(streams.empty() ? "" : ",")
           .append(R"({"stream":{)")
           .append(labels)
           .append(R"(},"values":[)")
-          .append(values)
+          .append(entries.json)
           .append("]}");
     post(streams);
   }
 
  private:
+  struct Entries {
+    std::string json;
+    std::int64_t earliest_ns = INT64_MAX;
+    std::int64_t latest_ns = 0;
+  };
+
   void post(const std::string& streams) {
     const int status = api_.post(path_, R"({"streams":[)" + streams + "]}").status;
     if (status == 204) return;
@@ -139,10 +146,16 @@ class LokiSink final : public ChunkedSink {
     return json;
   }
 
-  void append_entry(const Record& record, std::string& out) {
+  void append_entry(const Record& record, Entries& entries) {
     if (record.is_tombstone()) throw RecordError("record.invalid_payload", "the record is a tombstone, which has no line to store");
     if (!is_utf8(record.payload_or_empty())) throw RecordError("record.invalid_payload", "the payload is not valid UTF-8");
-    out.append(out.empty() ? "[\"" : ",[\"").append(std::to_string(time_of(record) + tie_breaker(record))).append("\",");
+    const std::int64_t time = time_of(record) + tie_breaker(record);
+    entries.earliest_ns = std::min(entries.earliest_ns, time);
+    entries.latest_ns = std::max(entries.latest_ns, time);
+    // This splits the chunk. If it were sent twice, Loki would reject its stored early entries as too far behind.
+    if (entries.latest_ns - entries.earliest_ns > kSpanMaxNs) throw RecordError("loki.time", "the entries are too far apart for one push");
+    std::string& out = entries.json;
+    out.append(out.empty() ? "[\"" : ",[\"").append(std::to_string(time)).append("\",");
     append_json_string(line_of(record.payload_or_empty()), out);
     out += ']';
   }
