@@ -48,6 +48,11 @@ class Source(polling_source.PollingCase):
             self.drain(page_size=5)
         self.assertEqual(self.ids(), list(range(len(times))))
 
+    def test_a_page_shrinks_to_the_size_of_a_response(self):
+        self.write(f'm id={n}i,text="{"x" * 4000}" {n}' for n in range(100))
+        self.drain(max_response_size="64KiB")
+        self.assertEqual(self.ids(), list(range(100)))
+
     def test_finds_a_late_point_and_is_not_misled_by_a_future_one(self):
         self.write([f"m id=0i {ago(0)}", f"m id=9i {ago(-86400)}"])
         self.drain()

@@ -92,7 +92,16 @@ class InfluxdbSource final : public CountedSource {
     return counts.empty() ? 0 : counts.begin()->second;
   }
 
-  std::vector<Item> read(std::int64_t& from, std::int64_t to) override { return read_page(from, to, settings_.page_size); }
+  // A page shrinks while its response is too large, and grows back afterwards.
+  std::vector<Item> read(std::int64_t& from, std::int64_t to) override {
+    for (limit_ = std::min<std::size_t>(2 * limit_, settings_.page_size);; limit_ /= 2) {
+      try {
+        return read_page(from, to, limit_);
+      } catch (const ConnectorError& error) {
+        if (error.outcome().code != "http.invalid_response" || limit_ < 4) throw;
+      }
+    }
+  }
 
   // A field can have another type in each shard. `SELECT *` then rounds its integers, and omits its strings and booleans.
   void refresh() override {
@@ -197,6 +206,7 @@ class InfluxdbSource final : public CountedSource {
   HttpApi api_;
   std::string from_;
   std::string select_;
+  std::size_t limit_ = settings_.page_size;
   std::map<std::string, std::string, std::less<>> aliases_;  // of the fields with several types
   std::set<std::string, std::less<>> floats_;                // the fields whose numbers are all floats
 };
