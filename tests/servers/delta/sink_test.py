@@ -65,6 +65,15 @@ class Sink(SinkCases, unittest.TestCase):
         self.assertEqual(query(table, "FROM t ORDER BY id"), good)
         self.assertRegex("".join(errors), "1.5 does not fit the column id.*300 does not.*null does not.*only in case.*column at")
 
+    # github.com/delta-io/delta-rs/issues/2355 and 4082
+    def test_a_partitioned_table_with_a_required_mixed_case_column_gains_columns(self):
+        table = self.daemon.root / "table"
+        run(PYTHON, "-c", CREATE.replace('"id"', '"orderId"'), table)
+        self.job(url=table.as_uri(), s3=None)
+        self.drain([{"orderId": 1, "city": "x"}])
+        self.drain([{"orderId": 2, "city": "x", "a.b": 5}])
+        self.assertEqual(query(table, 'SELECT orderId, "a.b" FROM t ORDER BY 1'), [{"orderId": 1, "a.b": None}, {"orderId": 2, "a.b": 5}])
+
     def test_a_database_row_keeps_its_types(self):
         origin, source = self.from_postgres("id int NOT NULL, price numeric(10,2), tags text[], day date, data bytea, span interval, more jsonb, u uuid, t time")
         origin.sql("""INSERT INTO data VALUES (now(), 1, 19.90, '{x,NULL}', '2026-03-25', 'ab', '1 hour', '[1]', gen_random_uuid(), '10:00')""")
