@@ -30,12 +30,21 @@ std::string recorded_text(const json::object& record, std::string_view key) {
   return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
 }
 
-// It has no addresses and no logins.
-json::object record_of(const JobFile& job, const ExpandedJob& expanded) {
+json::value read_job_record(const fs::path& data_dir, const std::string& job) {
+  boost::system::error_code ignored;
+  return json::parse(files::read(data_dir / "jobs" / (job + ".json")).value_or(""), ignored);
+}
+
+json::object plugins_by_end(const JobFile& job) {
   json::object plugins;
   for (const JobFile::End& end : job.ends) plugins[end.name] = fs::path(string_at(end.table, "plugin")).stem().string();
+  return plugins;
+}
+
+// It has no addresses and no logins.
+json::object record_of(const JobFile& job, const ExpandedJob& expanded) {
   json::object record{{"file", fs::path(job.origin.file).filename().string()}};
-  record["plugins"] = std::move(plugins);
+  record["plugins"] = plugins_by_end(job);
   json::object named;
   for (std::size_t i = 0; i < expanded.sources.size(); ++i) {
     json::object& source = job.ends[i].name == "source" ? record : named[job.ends[i].name].emplace_object();
@@ -231,9 +240,13 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
 }
 
 std::optional<std::string> recorded_job_file(const fs::path& data_dir, const std::string& job) {
-  boost::system::error_code ignored;
-  const json::value record = json::parse(files::read(data_dir / "jobs" / (job + ".json")).value_or(""), ignored);
+  const json::value record = read_job_record(data_dir, job);
   return record.is_object() ? std::optional(recorded_text(record.get_object(), "file")) : std::nullopt;
+}
+
+bool ran_with_same_plugins(const fs::path& data_dir, const JobFile& job) {
+  const json::value record = read_job_record(data_dir, job.name);
+  return record.is_object() && object_at(record.get_object(), "plugins") == plugins_by_end(job);
 }
 
 Result<void> store_job_records(const JobRecords& records) {

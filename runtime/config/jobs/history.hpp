@@ -42,6 +42,8 @@ class JobHistory {
 
 // The file name under which the job last ran in this data directory, if it did.
 [[nodiscard]] std::optional<std::string> recorded_job_file(const std::filesystem::path& data_dir, const std::string& job);
+// Whether a job of this name last ran in this data directory with the same plugin at each end.
+[[nodiscard]] bool ran_with_same_plugins(const std::filesystem::path& data_dir, const JobFile& job);
 
 [[nodiscard]] Result<void> store_job_records(const JobRecords& records);
 

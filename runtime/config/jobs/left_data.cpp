@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <set>
+#include <sstream>
 #include <string>
 #include <system_error>
 
@@ -10,6 +11,7 @@
 #include <unistd.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "runtime/base/files.hpp"
 #include "runtime/config/jobs/history.hpp"
@@ -69,10 +71,20 @@ bool came_from(const JobFile& job, const fs::path& directory, const fs::path& da
   return !text || *text == files::read(job.origin.file).value_or("");
 }
 
-// The file that names the directory in which this user last ran a job of this name. Empty if the user has no home.
+// The file with a line for each directory in which this user has run a job of this name. Empty if the user has no home.
 fs::path job_place_file(const std::string& job, const Environment& environment) {
   const auto state = user_state_directory(environment);
   return state ? *state / "sluice/jobs" / job : fs::path();
+}
+
+// Leaves out the directories that no longer hold the job's data.
+std::set<std::string> remembered_places(const std::string& job, const Environment& environment) {
+  std::istringstream lines(files::read(job_place_file(job, environment)).value_or(""));
+  std::set<std::string> places;
+  for (std::string place; std::getline(lines, place);) {
+    if (std::error_code ignored; fs::exists(fs::path(place) / kJobDataDirectory / job, ignored)) places.insert(place);
+  }
+  return places;
 }
 
 // Under sudo, HOME can be that of another user, who could not use a directory that root creates there.
@@ -87,11 +99,13 @@ bool is_below_own_directory(fs::path path) {
 void remember_job_place(const std::string& job, const fs::path& data_dir, const Environment& environment) {
   const fs::path file = job_place_file(job, environment);
   const fs::path place = data_dir.parent_path().parent_path();
-  if (file.empty() || data_dir != place / kJobDataDirectory / job || files::read(file).value_or("") == place.string()) return;
-  if (!is_below_own_directory(file)) return;
+  if (file.empty() || data_dir != place / kJobDataDirectory / job || !is_below_own_directory(file)) return;
+  std::set<std::string> places = remembered_places(job, environment);
+  if (!places.insert(place.string()).second) return;
   std::error_code ignored;
   fs::create_directories(file.parent_path(), ignored);
-  [[maybe_unused]] const auto written = files::write_atomically(file, place.string());  // a service may have no writable home
+  // A service may have no writable home.
+  [[maybe_unused]] const auto written = files::write_atomically(file, fmt::format("{}\n", fmt::join(places, "\n")));
 }
 
 void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::path& data_dir, const Environment& environment,
@@ -105,10 +119,12 @@ void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const fs::
   };
   const bool has_own_data = runs_one_job_file(daemon) || runs_job_set(daemon);
   std::set<fs::path> places = directories_near(job.origin.file, daemon);
-  if (const auto last = files::read(job_place_file(job.name, environment))) {
-    // At a distance, a copy of a file is a job of its own.
-    const auto name = recorded_job_file(fs::path(*last) / kJobDataDirectory / job.name, job.name);
-    if (std::error_code ignored; name && !fs::exists(fs::path(*last) / *name, ignored)) places.insert(*last);
+  for (const std::string& remembered : remembered_places(job.name, environment)) {
+    const fs::path place = remembered;
+    // At a distance, a copy of a file is a job of its own, and so is a file with other plugins.
+    const fs::path left = place / kJobDataDirectory / job.name;
+    const auto name = recorded_job_file(left, job.name);
+    if (std::error_code ignored; name && !fs::exists(place / *name, ignored) && ran_with_same_plugins(left, job)) places.insert(place);
   }
   for (const fs::path& place : places) {
     const fs::path left = place / kJobDataDirectory / job.name;

@@ -14,7 +14,7 @@ namespace sluice::config {
 // Notes in the user's state directory, if that is writable, where a job keeps data beside its file.
 void remember_job_place(const std::string& job, const std::filesystem::path& data_dir, const Environment& environment);
 
-// Adds an error if the job has not run in `data_dir`, but in a data directory nearby or in its remembered place.
+// Adds an error if the job has not run in `data_dir`, but in a data directory nearby or in a remembered place.
 void refuse_left_data(const JobFile& job, const DaemonConfig& daemon, const std::filesystem::path& data_dir, const Environment& environment,
                       std::vector<Finding>& findings);
 

@@ -144,6 +144,19 @@ class JobSet(JobTest):
         self.drain(".")
         self.expect("a", 1, 2)
 
+    def test_a_far_job_is_told_from_others_of_its_name(self):
+        self.drain("a.toml")
+        for place, text in ("x/y/copy", job("a")), ("x/z/moved", job("a")), ("x/w/other", job("a").partition("sqlite_sink")[0] + 'null_sink"'):
+            (self.root / place).mkdir(parents=True)
+            (self.root / place / "a.toml").write_text(text.replace('"a.jsonl', f'"{self.root}/a.jsonl'))
+        self.jobs.cwd = self.root / "x/y/copy"
+        self.drain("a.toml")
+        (self.root / "a.toml").unlink()
+        self.jobs.cwd = self.root / "x/z/moved"
+        self.assertIn(f"has its data in {self.root}/sluice-data/a", self.drain("a.toml", code=5))
+        self.jobs.cwd = self.root / "x/w/other"
+        self.drain("a.toml")
+
     def test_a_file_that_left_its_data_behind_is_refused(self):
         self.drain(".")
         (self.root / "jobs").mkdir()
