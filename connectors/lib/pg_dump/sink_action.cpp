@@ -22,6 +22,7 @@ namespace {
 using postgres::Connection, postgres::Rows, postgres::SqlError;
 
 constexpr Duration kRehearsalPageTime{60'000};
+constexpr std::int64_t kRehearsedTogetherMax = 50;  // definitions between two looks at that limit
 constexpr std::int64_t kMoveJobsMax = 16;
 
 // The tables that this sink has written. {} is the schema of its bookkeeping.
@@ -155,6 +156,9 @@ class MoveTarget {
   }
 
   void restore(SchemaDiff& diff, Stage stage) {
+    if (flag("refresh_again") && flag("apply") && !arguments_["next"].exists()) {
+      for (const auto& [view, unused] : records_.read("refreshed")) sql_.query(records_.erase("refreshed", view));
+    }
     Restore restore(sql_, runner_, records_, diff,
                     {.stage = stage,
                      .applies = flag("apply"),
@@ -170,6 +174,7 @@ class MoveTarget {
                  fmt::format("DELETE FROM {} WHERE kind = 'refreshed'", records_.table()));
     if (stage == Stage::kSwitch) add_source_notes();
     for (std::span<const Definition> rest = definitions_; !rest.empty(); rest = rest.subspan(1), ++position) {
+      if (flag("rehearse") && position % kRehearsedTogetherMax == 0) restore.flush();
       if (flag("rehearse") && context_.monotonic_ns() >= deadline) {
         next_ = std::to_string(position);
         break;

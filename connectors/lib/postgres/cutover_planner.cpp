@@ -19,6 +19,7 @@ namespace {
 using cutover::Expression, cutover::Index, cutover::IndexPart, cutover::Sequence;
 
 constexpr std::int64_t kIndexedCharactersMax = 600;  // a B-tree entry has at most 2704 bytes
+constexpr Duration kFurtherLoginTime{3000};          // a full pooler lets a client wait instead of refusing it
 
 std::string sequence_options(const Sequence& sequence) {
   std::string options;
@@ -82,9 +83,12 @@ bool CutoverPlanner::try_lock() {
 }
 
 CutoverPlanner::Execute CutoverPlanner::open_session(int /*number*/) {
-  const auto sql = std::make_shared<Connection>(login_, context());
+  ConnectionConfig login = login_;
+  login.timeout = kFurtherLoginTime;
+  const auto sql = std::make_shared<Connection>(login, context(), Connection::Kind::kSql, same_server_);
   sql->query(fmt::format("{}; SELECT pg_advisory_lock_shared(hashtext('sluice_cutover_job ' || {}))", kCutoverSetup,
                          literal(context().connector_key())));
+  sql->set_timeout(login_.timeout);
   return [sql](const std::string& statement, Names* rows) { return execute_planned(*sql, statement, rows); };
 }
 

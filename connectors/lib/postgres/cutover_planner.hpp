@@ -74,6 +74,7 @@ class CutoverPlanner final : public cutover::Planner {
 
   Connection& sql_;
   const ConnectionConfig& login_;
+  const Connection::Options same_server_ = sql_.same_server();
   std::uint64_t tests_deadline_ = 0;
   std::string current_schema_;
   std::vector<cutover::TableName> expected_;

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What `sluice copy --finish` copies, and whether its last message is true."""
+import contextlib
 import re
+import subprocess
 
 from tests.servers.copy.move_case import NEW, OLD, MoveCase
 from tests.support.command_line import main
@@ -74,6 +76,34 @@ class Finish(MoveCase):
         self.old("""ALTER TABLE log ALTER price TYPE numeric(8, 3), DROP gone, ADD extra int DEFAULT 1 CHECK (extra > 0), ALTER n DROP NOT NULL,
             ALTER code TYPE text; ALTER TABLE log RENAME old TO new; INSERT INTO log VALUES (1.234, 'a', NULL, '007')""")
         self.assertEqual(self.finish_copy()["not_carried_over"], [])
+        self.assert_moved()
+
+    def test_a_move_becomes_ready_again_after_migrations_of_unfollowed_tables(self):
+        self.ready(KEYED + ROOMS)
+        self.ready("""ALTER TABLE rooms ADD floor int DEFAULT 2; CREATE INDEX ON rooms (floor);
+            CREATE UNLOGGED TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)""")
+        self.assertEqual(self.finish_copy()["not_carried_over"], [])
+        self.assert_moved()
+
+    @contextlib.contextmanager
+    def finish_held_before_rooms(self):
+        """Lets --finish read the versions of the source's tables, and holds it at the target's `rooms` until the block ends."""
+        with subprocess.Popen(["psql", "-Xq", "warehouse"], env=self.postgres.env, stdin=subprocess.PIPE, text=True) as session:
+            print("BEGIN; LOCK rooms;", file=session.stdin, flush=True)
+            locks = "SELECT FROM pg_locks WHERE relation = 'rooms'::regclass AND granted = {}"
+            wait_for(lambda: self.new(f"SELECT EXISTS ({locks.format(True)})") == "t", "the lock")
+            process = self.start(OLD, NEW, "--finish")
+            wait_for(lambda: self.new(f"SELECT EXISTS ({locks.format(False)})") == "t", "the copy to wait", seconds=120)
+            yield process
+
+    def test_a_row_that_exists_only_while_it_is_copied_fails_the_finish(self):
+        self.ready(KEYED + ROOMS + "ALTER TABLE rooms SET UNLOGGED")
+        with self.finish_held_before_rooms() as process:
+            self.old("INSERT INTO rooms VALUES ('brief', 0)")
+        wait_for(lambda: self.new("SELECT count(*) FROM rooms") == "2" or process.poll() is not None, "the copy", seconds=120, interval=0.01)
+        self.old("DELETE FROM rooms WHERE n = 0")
+        self.assertIn("still being written", self.finish(process, code=1)[1])
+        self.finish_copy()
         self.assert_moved()
 
     def test_excluded_columns_stay_out(self):

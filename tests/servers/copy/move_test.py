@@ -165,7 +165,7 @@ class Followed(MoveCase):
         self.sql("SET session_replication_role = replica; INSERT INTO child VALUES (9, 99)")
         self.assertRegex(self.finish(self.start(SHOP, NEW, "--finish"), code=1)[1], "(?s)The application can start.*child_parent_fkey")
         self.new("DELETE FROM child WHERE id = 9; SELECT lo_put(5000, 0, 'new'); INSERT INTO visits VALUES ('new')")
-        self.finish_copy(SHOP)
+        self.assertIn("public.child", self.finish_copy(SHOP)["not_compared_again"])
         self.assertEqual(self.new("TABLE visits"), "new")
         self.assertEqual(self.new("SELECT encode(lo_get(5000), 'escape'); SELECT count(*) FROM pg_constraint WHERE NOT convalidated"), "new\n0")
 

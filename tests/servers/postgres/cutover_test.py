@@ -37,6 +37,18 @@ class Cutover(MirrorCase):
             self.assertEqual(job.target(statement), job.source(statement))
         self.assertEqual(job.target.value("SELECT tier FROM users WHERE id = 3"), "ours")
 
+    def test_a_cutover_after_a_trial_refreshes_materialized_views_again(self):
+        job = self.job("CREATE TABLE t (id int PRIMARY KEY); CREATE MATERIALIZED VIEW total AS SELECT count(*) FROM t", tables=("t",))
+        job.start().settle()
+        job.daemon.run_json("mirror", "cutover", "capture", "mirror", "--yes")
+        job.target("UPDATE sluice_offsets SET connector = 'mirror' WHERE connector = 'mirror (cut over)'")
+        for verb in "resume", "restart":
+            job.daemon.command("connector", verb, "mirror")
+        job.source("INSERT INTO t VALUES (1)")
+        job.converges("t")
+        job.daemon.run_json("mirror", "cutover", "capture", "mirror", "--yes")
+        self.assertEqual(str(job.target.value("TABLE total")), "1")
+
     def test_the_sink_runs_no_sql_of_the_caller(self):
         job = self.mirror("CREATE TABLE items (id int PRIMARY KEY)")
         forged = {"definitions": [{"type": "VIEW", "key": "VIEW v", "sql": "CREATE VIEW public.v AS SELECT 1;"}]}

@@ -131,7 +131,9 @@ void CopyMove::accompany(CopyWatch& watch) {
 // A problem does not end the copy, because the source keeps its WAL for a stopped one.
 Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token& stop) {
   SLUICE_CHECK(note("compared", nullptr));
-  SLUICE_TRY(MoveResult prepared, deferred_at_start_.are_all() ? open(stop)->build_indexes() : open(stop)->prepare(job, stop));
+  const DeferredRows rows{.create = [&] { return follow_deferred_migrations(stop); }};
+  if (deferred_at_start_.are_all()) SLUICE_CHECK(rows.create());
+  SLUICE_TRY(MoveResult prepared, deferred_at_start_.are_all() ? open(stop)->build_indexes() : open(stop)->prepare(job, stop, rows));
   if (!has_schema()) return {};
   discard_deferred(stop);  // prepare() has failed if the sink is retired
   if (const Result<void> kept = keep(std::move(prepared)); !kept) {
@@ -156,7 +158,15 @@ Result<DeferredTables> CopyMove::list_deferred(bool with_versions, const std::st
   return DeferredTables(std::move(listing));
 }
 
-Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::stop_token& stop) {
+Result<void> CopyMove::follow_deferred_migrations(const std::stop_token& stop) {
+  if (!is_dumped_ || value_field(attempt_.move, "switching") == true) return {};
+  SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/false, stop));
+  if (deferred.tables().empty() || value_field(attempt_.move, "shapes") == deferred.by_label("shape")) return {};
+  SLUICE_CHECK(create_deferred(deferred, stop));
+  return {};
+}
+
+Result<bool> CopyMove::create_deferred(const DeferredTables& deferred, const std::stop_token& stop) {
   const json::array& tables = deferred.tables();
   SLUICE_TRY(const json::value found,
              endpoints_.act(endpoints_.sink(), "destination", "load_target", {{"step", "inspect"}, {"tables", tables}}, stop));
@@ -175,15 +185,20 @@ Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::
   const json::array migrated = deferred.migrated_since(value_field(attempt_.move, "shapes"));
   if (!migrated.empty() && is_dumped_)
     SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "drop"}, {"tables", migrated}}, stop));
-  SLUICE_CHECK(note("shapes", deferred.by_label("shape")));
   if ((lacks_table || !migrated.empty()) && is_dumped_) {
     SLUICE_TRY(MoveResult created, open(stop)->create_tables(tables));
     SLUICE_CHECK(keep(std::move(created)));
   }
+  SLUICE_CHECK(note("shapes", deferred.by_label("shape")));
+  return has_rows;
+}
+
+Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::stop_token& stop) {
+  SLUICE_TRY(const bool has_rows, create_deferred(deferred, stop));
   SLUICE_CHECK(note("deferred", deferred.by_label("version")));
   SLUICE_TRY(deferred_result_, run_child_copy(deferred.copy_arguments(job_, has_rows), work_.path(), stop));
   if (job_.destination.kind == CopyAddress::Kind::kPostgres)
-    SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "analyze"}, {"tables", tables}}, stop));
+    SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "analyze"}, {"tables", deferred.tables()}}, stop));
   return {};
 }
 
@@ -228,11 +243,18 @@ Result<MoveResult> CopyMove::finish_unfollowed(const DeferredRows& rows, const s
 Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) {
   const bool is_compared = value_field(attempt_.move, "compared").is_string();
   SLUICE_TRY(const DeferredTables deferred, list_deferred(/*with_versions=*/true, stop));
-  DeferredRows rows{.tables = deferred.tables(), .copy = [&] { return copy_deferred(deferred, stop); }};
+  DeferredRows rows{.tables = deferred.tables()};
+  rows.copy = [&] {
+    Result<void> copied = copy_deferred(deferred, stop);
+    if (!copied) discard_deferred({});  // also after Ctrl-C
+    return copied;
+  };
   rows.discard = [&] { discard_deferred(stop); };
   rows.find_written = [&]() -> Result<std::string> {
     SLUICE_TRY(const DeferredTables now, list_deferred(/*with_versions=*/true, stop));
-    return now.written_since(value_field(attempt_.move, "deferred"));
+    const std::string written = now.written_since(value_field(attempt_.move, "deferred"));
+    // A row that existed only during the copy leaves the versions equal.
+    return written.empty() && number_or_zero(deferred_result_, "rows") > now.rows() ? "a table that cannot be followed" : written;
   };
   SLUICE_TRY(MoveResult finished, deferred.are_all()
                                       ? finish_unfollowed(rows, stop)

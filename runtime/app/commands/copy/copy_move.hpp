@@ -50,6 +50,10 @@ class CopyMove {
   [[nodiscard]] Result<void> prepare_cutover(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<void> cut_over(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<DeferredTables> list_deferred(bool with_versions, const std::stop_token& stop) const;
+  // Creates the new tables and recreates the migrated ones. Returns whether any had rows, which may be replaced.
+  [[nodiscard]] Result<bool> create_deferred(const DeferredTables& deferred, const std::stop_token& stop);
+  // The same, if a migration calls for it.
+  [[nodiscard]] Result<void> follow_deferred_migrations(const std::stop_token& stop);
   [[nodiscard]] Result<void> copy_deferred(const DeferredTables& deferred, const std::stop_token& stop);
   // Empties the tables that an unsuccessful --finish has loaded, because the sink would refuse to follow a table with those rows.
   [[nodiscard]] Result<void> empty_deferred(const std::stop_token& stop);

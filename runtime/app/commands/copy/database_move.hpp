@@ -38,6 +38,8 @@ struct MoveRequest {
 // The tables that a followed move copies only at its end.
 struct DeferredRows {
   boost::json::array tables = {};
+  // Gives the target the tables that are new or migrated at the source, without rows.
+  std::function<Result<void>()> create = {};
   std::function<Result<void>()> copy = {};
   // Names those that were written at the source since copy() began, in any run. Empty if there are none.
   std::function<Result<std::string>()> find_written = {};
@@ -68,7 +70,7 @@ class DatabaseMove {
   [[nodiscard]] virtual Result<std::vector<std::string>> list_left_out(const boost::json::array& tables) = 0;
 
   // These two use the running job. The first leaves it running, and the second stops its sink for good.
-  [[nodiscard]] virtual Result<MoveResult> prepare(const Remote& job, const std::stop_token& stop) = 0;
+  [[nodiscard]] virtual Result<MoveResult> prepare(const Remote& job, const std::stop_token& stop, const DeferredRows& deferred) = 0;
   [[nodiscard]] virtual Result<MoveResult> finish(const Remote& job, const std::stop_token& stop, bool is_compared,
                                                   const boost::json::value& writes, const DeferredRows& deferred) = 0;
 };

@@ -27,6 +27,12 @@ bool DeferredTables::are_all() const {
   return !tables().empty() && number_or_zero(listing_, "followed") == 0;
 }
 
+std::uint64_t DeferredTables::rows() const {
+  std::uint64_t total = 0;
+  for (const json::value& table : tables()) total += number_or_zero(table, "rows");
+  return total;
+}
+
 std::vector<std::string> DeferredTables::notice() const {
   if (tables().empty()) return {};
   std::uint64_t total = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <utility>
 #include <vector>
@@ -21,9 +22,11 @@ class DeferredTables {
   // Each has `schema` and `name`.
   [[nodiscard]] const boost::json::array& tables() const;
   [[nodiscard]] bool are_all() const;
+  // Their total, in a listing with versions.
+  [[nodiscard]] std::uint64_t rows() const;
   // The lines that give their size, and a script that lets the move follow them.
   [[nodiscard]] std::vector<std::string> notice() const;
-  // One member of each table, by label. `version` changes with every write, and `shape` with a migration that affects which rows fit.
+  // One member of each table, by label. `version` changes with the rows, and `shape` with a migration that affects which rows fit.
   [[nodiscard]] boost::json::object by_label(const char* member) const;
   // Those that had another shape.
   [[nodiscard]] boost::json::array migrated_since(const boost::json::value& earlier) const;

@@ -100,11 +100,11 @@ class CopiedDatabase final : public DatabaseMove {
     return kinds;
   }
 
-  Result<MoveResult> prepare(const Remote& job, const std::stop_token& stop) override {
+  Result<MoveResult> prepare(const Remote& job, const std::stop_token& stop, const DeferredRows& deferred) override {
     SLUICE_TRY(const RemoteMirror mirror, open_mirror(job, stop));
     SLUICE_TRY(const bool is_sql, carries_schema(mirror));
     if (!is_sql) return MoveResult();
-    Cutover cutover(console_, mirror, ends_, {.move = options_, .is_copy = true});
+    Cutover cutover(console_, mirror, ends_, {.move = options_, .is_copy = true, .deferred = deferred});
     SLUICE_CHECK(cutover.prepare());
     MoveResult result = result_of(cutover.report(), /*is_compared=*/false);
     result.writes = cutover.writes();

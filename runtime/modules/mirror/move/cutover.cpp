@@ -176,6 +176,7 @@ Result<MoveReport> Cutover::examine() {
   if (is_retired_) {
     print(fmt::format("{} was cut over earlier, so the rows are not compared again.\n",
                       options_.is_copy ? "The copy" : "Connector " + sink_));
+    if (options_.is_copy && options_.skip_verify) written_ = WrittenTables::between({}, {}, tables_);
     return plan();
   }
   SLUICE_CHECK(verify());
@@ -232,6 +233,7 @@ Result<void> Cutover::prepare() {
                     .with("hint", fmt::format("Run the command with {} to complete that.", options_.is_copy ? "--finish" : "--yes")));
   }
   if (!options_.move.with_schema) return {};
+  if (options_.deferred.create) SLUICE_CHECK(options_.deferred.create());
   // The sink would hold each table that a build has locked. The log keeps the changes meanwhile.
   SLUICE_CHECK(set_paused(true));
   const Result<void> built = move_->build_indexes();

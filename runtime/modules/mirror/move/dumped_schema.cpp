@@ -27,7 +27,8 @@ class DumpedSchema final : public SchemaCarrier {
                            {"is_new", is_new_ && step.stage == kSwitch},
                            {"rehearse", step.rehearses},
                            {"analyze", step.analyzes},
-                           {"defer_validation", step.defers_validation}};
+                           {"defer_validation", step.defers_validation},
+                           {"refresh_again", step.begins_cutover}};
     json::array sequences;
     SLUICE_CHECK(for_each_page(arguments, [&](const json::value& page) {
       report.add(page, "");

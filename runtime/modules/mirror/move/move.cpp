@@ -41,12 +41,13 @@ Result<Move> Move::open(const MoveEnds& ends, std::vector<MirroredTable> tables,
 }
 
 // An action in a daemon ends after 300 s, but the server finishes its statement. A new plan then shows whether that has succeeded.
-Result<void> Move::apply(const MoveStep& step) {
+Result<void> Move::apply(MoveStep step) {
   if (!schema_) return {};
   for (std::size_t left = SIZE_MAX;;) {
     Result<void> applied = schema_->run(step, report_);
     if (applied || !applied.error().is(http::Errc::kRemoteUnavailable) || !ends_->await_idle_target) return applied;
     SLUICE_CHECK(ends_->await_idle_target());
+    step.begins_cutover = false;
     MoveReport planned;
     SLUICE_CHECK(schema_->run({.stage = step.stage, .applies = false, .defers_validation = step.defers_validation}, planned));
     if (planned.statements().size() >= std::exchange(left, planned.statements().size())) return applied;
@@ -84,7 +85,8 @@ Result<void> Move::switch_over(Switch kind) {
     return apply({.stage = MoveStep::Stage::kSwitch,
                   .analyzes = kind == Switch::kWhole,
                   .defers_validation = kind != Switch::kWhole || is_dumped_,
-                  .repeats = kind == Switch::kRepeated});
+                  .repeats = kind == Switch::kRepeated,
+                  .begins_cutover = kind == Switch::kDowntime});
   // MySQL moves a table's counter past the rows that it gets.
   if (!ends_->into_postgres) return {};
   SLUICE_TRY(const json::value advanced, ends_->act(mirror::Side::kTarget, "move", {{"stage", "sequences"}, {"apply", true}}));

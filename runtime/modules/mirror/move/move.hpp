@@ -47,7 +47,7 @@ class Move {
 
  private:
   explicit Move(const MoveEnds& ends) : ends_(&ends) {}
-  [[nodiscard]] Result<void> apply(const MoveStep& step);
+  [[nodiscard]] Result<void> apply(MoveStep step);
   [[nodiscard]] Result<void> call_load_target(const char* step);
 
   const MoveEnds* ends_;

@@ -25,7 +25,8 @@ struct MoveStep {
   bool rehearses = false;  // without `applies`, also looks for what would fail
   bool analyzes = false;
   bool defers_validation = false;
-  bool repeats = false;  // the application may already be writing to the target
+  bool repeats = false;         // the application may already be writing to the target
+  bool begins_cutover = false;  // what an earlier cut-over has refreshed is stale
 };
 
 // Gives the target the source's schema.

@@ -57,8 +57,8 @@ std::string describe_deferred_tables(Connection& sql, const Observation& seen, b
   std::set<std::string> exclusions;
   for (const auto& [oid, table] : seen.deferred) {
     queries.add(kDeferredTableFacts, {std::to_string(oid)});
-    // Every write changes the result. Without rows, the query still fails for an UNLOGGED table on a standby.
-    queries.add(fmt::format("SELECT concat(count(*), ' ', sum(hashtextextended(xmin::text, 0))) FROM {}{} WHERE {}",
+    // The version changes with the rows. Without rows, the query still fails for an UNLOGGED table on a standby.
+    queries.add(fmt::format("SELECT concat(count(*), ' ', sum(hashtextextended(xmin::text, 0))), count(*) FROM {}{} WHERE {}",
                             table->partitioned ? "" : "ONLY ", table->name.sql(), with_versions));
     for (const auto& [number, entry] : table->shape.excluded) exclusions.insert(json_of(entry));
   }
@@ -77,9 +77,9 @@ std::string describe_deferred_tables(Connection& sql, const Observation& seen, b
                            {.hint = table->blocked.hint});
     }
     append_item(tables,
-                fmt::format(R"({{"schema":{},"name":{},"entry":{},"bytes":{},"cure":{},"shape":"{}","version":{}}})",
+                fmt::format(R"({{"schema":{},"name":{},"entry":{},"bytes":{},"cure":{},"shape":"{}","version":{},"rows":{}}})",
                             json_of(table->name.schema), json_of(table->name.name), json_of("ONLY " + table->name.sql()), facts.view(0, 0),
-                            json_of(facts.view(0, 1)), facts.view(0, 2), json_of(version.view(0, 0))),
+                            json_of(facts.view(0, 1)), facts.view(0, 2), json_of(version.view(0, 0)), version.view(0, 1)),
                 ",");
   }
   return fmt::format(R"({{"followed":{},"tables":[{}],"exclude_columns":[{}]}})", seen.tables.size(), tables, fmt::join(exclusions, ","));
