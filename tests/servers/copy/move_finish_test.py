@@ -86,23 +86,40 @@ class Finish(MoveCase):
         self.assert_moved()
 
     @contextlib.contextmanager
-    def finish_held_before_rooms(self):
-        """Lets --finish read the versions of the source's tables, and holds it at the target's `rooms` until the block ends."""
-        with subprocess.Popen(["psql", "-Xq", "warehouse"], env=self.postgres.env, stdin=subprocess.PIPE, text=True) as session:
-            print("BEGIN; LOCK rooms;", file=session.stdin, flush=True)
-            locks = "SELECT FROM pg_locks WHERE relation = 'rooms'::regclass AND granted = {}"
-            wait_for(lambda: self.new(f"SELECT EXISTS ({locks.format(True)})") == "t", "the lock")
-            process = self.start(OLD, NEW, "--finish")
-            wait_for(lambda: self.new(f"SELECT EXISTS ({locks.format(False)})") == "t", "the copy to wait", seconds=120)
+    def copy_that_waits_for(self, database, statement, *options):
+        """Starts the copy, and yields it once it waits for the statement's lock. The statement commits when the block ends."""
+        def has_lock(condition):
+            return self.sql(f"SELECT EXISTS (SELECT FROM pg_locks WHERE relation = 'rooms'::regclass AND {condition})", database) == "t"
+
+        with subprocess.Popen(["psql", "-Xq", database], env=self.postgres.env, stdin=subprocess.PIPE, text=True) as session:
+            print(f"BEGIN; {statement};", file=session.stdin, flush=True)
+            wait_for(lambda: has_lock("mode = 'AccessExclusiveLock'"), "the lock")
+            with (self.root / "follow.log").open("w") as log:
+                process = self.start(OLD, NEW, *options, stderr=log)
+            wait_for(lambda: has_lock("NOT granted"), "the copy to wait", seconds=120)
             yield process
+            print("COMMIT;", file=session.stdin)
+
+    def has_printed(self, text):
+        return text in (self.root / "follow.log").read_text()
+
+    def test_a_table_that_is_dropped_while_the_move_begins_does_not_stop_it(self):
+        self.old(KEYED + ROOMS)
+        with self.copy_that_waits_for("shop", "DROP TABLE rooms", "--with-schema", "--follow") as process:
+            self.assertIsNone(process.poll())
+        wait_for(lambda: process.poll() is not None or self.has_printed("Ready to finish"), "the move to be ready", seconds=120)
+        self.stop(process)
+        self.finish_copy()
+        self.assert_moved()
 
     def test_a_row_that_exists_only_while_it_is_copied_fails_the_finish(self):
         self.ready(KEYED + ROOMS + "ALTER TABLE rooms SET UNLOGGED")
-        with self.finish_held_before_rooms() as process:
+        with self.copy_that_waits_for("warehouse", "LOCK rooms", "--finish") as process:
             self.old("INSERT INTO rooms VALUES ('brief', 0)")
         wait_for(lambda: self.new("SELECT count(*) FROM rooms") == "2" or process.poll() is not None, "the copy", seconds=120, interval=0.01)
         self.old("DELETE FROM rooms WHERE n = 0")
-        self.assertIn("still being written", self.finish(process, code=1)[1])
+        self.finish(process, code=1)
+        self.assertTrue(self.has_printed("still being written"))
         self.finish_copy()
         self.assert_moved()
 

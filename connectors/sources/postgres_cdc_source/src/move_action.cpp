@@ -37,7 +37,7 @@ std::string act_for_move(Connection& sql, const CdcConfig& config, const Context
   const JsonValue arguments = document.parse(request.arguments);
   const auto flag = [&](std::string_view name) { return arguments[name].as_bool().value_or(false); };
   const auto observe = [&] { return Catalog(config, sql).observe(CdcState()); };
-  if (arguments["stage"].text() == "deferred") return describe_deferred_tables(sql, observe(), flag("versions"));
+  if (arguments["stage"].text() == "deferred") return describe_deferred_tables(sql, observe, flag("versions"));
   pg_dump::SourceFacts facts{.slot = config.snapshot_only ? "" : config.slot, .publication = config.publication};
   add_selection(sql, config, facts);
   if (config.defer_tables && flag("rehearse")) {

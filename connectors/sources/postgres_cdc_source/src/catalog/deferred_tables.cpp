@@ -2,7 +2,9 @@
 #include "catalog/deferred_tables.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -38,19 +40,8 @@ bool lacks_logged_changes(const CatalogListing& listing, const ListedTable& tabl
   return is_unlogged(&table) || std::ranges::any_of(listing.partitions(table), is_unlogged);
 }
 
-}  // namespace
-
-void defer_unfollowable_tables(const CatalogListing& listing, Observation& seen) {
-  for (const auto& [oid, table] : seen.tables) {
-    if (table->published || table->unreadable || !table->unmet_exclusions.empty()) continue;
-    if (table->blocked.code != "postgres.replica_identity" && !lacks_logged_changes(listing, listing.tables.at(oid))) continue;
-    seen.deferred.emplace(oid, table);
-    seen.withheld.push_back(table->name.label());
-  }
-  for (const auto& [oid, table] : seen.deferred) seen.tables.erase(oid);
-}
-
-std::string describe_deferred_tables(Connection& sql, const Observation& seen, bool with_versions) {
+// With `may_repeat`, returns nothing if a table has been dropped or renamed since the observation.
+std::optional<std::string> describe_observed(Connection& sql, const Observation& seen, bool with_versions, bool may_repeat) {
   using cutover::json_of;
   sql.set_up(Workload::kLongRead);
   Pipeline queries(sql);
@@ -72,6 +63,7 @@ std::string describe_deferred_tables(Connection& sql, const Observation& seen, b
       facts.check();
       version.check();
     } catch (const SqlError& error) {
+      if (may_repeat && error.sqlstate() == "42P01") return std::nullopt;
       throw ConnectorError("postgres.table",
                            fmt::format("table {} can be neither followed nor copied: {}", table->name.sql(), error.what()),
                            {.hint = table->blocked.hint});
@@ -83,6 +75,26 @@ std::string describe_deferred_tables(Connection& sql, const Observation& seen, b
                 ",");
   }
   return fmt::format(R"({{"followed":{},"tables":[{}],"exclude_columns":[{}]}})", seen.tables.size(), tables, fmt::join(exclusions, ","));
+}
+
+}  // namespace
+
+void defer_unfollowable_tables(const CatalogListing& listing, Observation& seen) {
+  for (const auto& [oid, table] : seen.tables) {
+    if (table->published || table->unreadable || !table->unmet_exclusions.empty()) continue;
+    if (table->blocked.code != "postgres.replica_identity" && !lacks_logged_changes(listing, listing.tables.at(oid))) continue;
+    seen.deferred.emplace(oid, table);
+    seen.withheld.push_back(table->name.label());
+  }
+  for (const auto& [oid, table] : seen.deferred) seen.tables.erase(oid);
+}
+
+std::string describe_deferred_tables(Connection& sql, const std::function<Observation()>& observe, bool with_versions) {
+  constexpr int kListingsMax = 5;
+  for (int listings = 1;; ++listings) {
+    std::optional<std::string> described = describe_observed(sql, observe(), with_versions, /*may_repeat=*/listings < kListingsMax);
+    if (described) return *std::move(described);
+  }
 }
 
 }  // namespace sluice::postgres

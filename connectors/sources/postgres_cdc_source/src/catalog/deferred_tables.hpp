@@ -2,6 +2,7 @@
 // The tables whose changes cannot be captured, and that a move therefore copies at its end.
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "catalog/catalog.hpp"
@@ -12,6 +13,6 @@ namespace sluice::postgres {
 void defer_unfollowable_tables(const CatalogListing& listing, Observation& seen);
 
 // The result of the stage `deferred` of the action `move`. `with_versions` reads all their rows.
-[[nodiscard]] std::string describe_deferred_tables(Connection& sql, const Observation& seen, bool with_versions);
+[[nodiscard]] std::string describe_deferred_tables(Connection& sql, const std::function<Observation()>& observe, bool with_versions);
 
 }  // namespace sluice::postgres
