@@ -43,6 +43,8 @@ class Cuts:
         return process
 
     def complete(self, *options):
+        """A command that is killed while it cleans up has completed its work, so the next one refuses. The caller checks the rows."""
+        may_be_complete = False
         for _ in range(2):
             process = self.disturb(lambda: self.start(*self.urls(), *options, "--json"))
             out, err = process.communicate(timeout=240)
@@ -50,7 +52,12 @@ class Cuts:
             self.assertIn(process.returncode, (0, 1, -9))
             if process.returncode == 0 or (process.returncode == -9 and out):
                 return
-        self.summary(*options)
+            may_be_complete |= process.returncode == -9 and not any((work / "attempt.json").exists() for work in self.work_directories())
+        process = self.start(*self.urls(), *options, "--json")
+        out, err = process.communicate(timeout=240)
+        print(f"exit code {process.returncode}: {out}{err}", flush=True)
+        if not (may_be_complete and ("copy.not_empty" in err or "no unfinished copy" in err)):
+            self.assertEqual(process.returncode, 0, err)
 
     def repeat(self, check, *options):
         self.summary(*options)
