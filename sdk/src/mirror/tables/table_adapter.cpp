@@ -64,6 +64,7 @@ bool TableAdapter::follow_traced(const cdc::TableInfo& info, std::string_view ad
   if (!adopted.ends_with(' ')) return true;
   if (!definitions_.inspect(*target)) return false;
   const Copy copy{.source = info.label(), .target = *target, .connector = info.connector};
+  work_.flush();  // the rejection of an earlier row must not be caught below
   try {
     definitions_.follow({.copy = copy,
                          .topic = std::string(adopted.substr(0, adopted.find(' '))),
@@ -124,6 +125,7 @@ bool TableAdapter::has_foreign_rows(const TargetName& target, const cdc::TableIn
   // The layout is stored before the first row, so it identifies the rows of a transaction that a crash has interrupted.
   const Layout& layout = work_.layouts.get(target.table);
   if (layout.source == info.label() || layout.source_id == info.origin + '/' + info.id) return false;
+  work_.flush();  // the rejection of an earlier row must not be caught below
   try {
     return work_.inspect(target.table) && !is_empty(target);
   } catch (const OutcomeError& error) {

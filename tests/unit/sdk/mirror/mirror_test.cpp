@@ -191,6 +191,23 @@ TEST_F(MirrorTest, AHeldTableDoesNotStopTheOthers) {
   EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
 }
 
+TEST_F(MirrorTest, ARejectedRowIsKeptIfANewTableBeginsInItsBatch) {
+  ModelSource one_topic{random, /*whole_transactions=*/true};
+  ModelSource::SourceTable& first = one_topic.create_table(/*has_key=*/true, 1);
+  one_topic.finish_snapshots();
+  ModelSink mirror{db, one_topic.topics};
+  mirror.drain();
+  db.rejects_poison = true;
+  one_topic.insert(first, "\"poison\"");
+  one_topic.create_table(/*has_key=*/true, 1);
+  one_topic.finish_snapshots();
+  mirror.drain();
+  EXPECT_THAT(mirror.conditions(), ElementsAre("mirror.held t1"));
+  db.rejects_poison = false;
+  mirror.drain();
+  EXPECT_EQ(rows_of(db, "t1"), one_topic.rows_of(first));
+}
+
 TEST_F(MirrorTest, AQuietTableThatIsDroppedNeedsASnapshot) {
   sink.drain();
   db.tables.erase("t1");
