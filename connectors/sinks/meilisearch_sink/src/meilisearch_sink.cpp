@@ -137,7 +137,8 @@ class MeilisearchSink final : public ChunkedSink {
     const TableSchema* table = schemas_.read(record);
     const std::vector<std::string> names = table != nullptr ? key_names(table->columns) : std::vector<std::string>();
     const std::string origin = table != nullptr ? std::string(batch.origin_of(record).topic) + '/' + table->name : "";
-    if (!names.empty() && key != kOwnKey && configured_key_.empty() && (!has_index_per_topic_ || names != std::vector{key})) {
+    if (!names.empty() && key != kOwnKey && configured_key_.empty() &&
+        (!has_index_per_topic_ || names != std::vector{key} || owners_.try_emplace(index, origin).first->second != origin)) {
       throw ConfigError("/index", "the index " + index + " has the primary key " + key + ", so different rows could replace each other",
                         "set `primary_key` if " + key + " is unique across all rows that you send there, or choose a new `index`");
     }
@@ -198,8 +199,9 @@ class MeilisearchSink final : public ChunkedSink {
   PayloadObject payload_;
   PayloadObject fields_{"", "payload_field, and use an index without a key field"};
   TableSchemaReader schemas_;
-  std::map<std::string, std::string> keys_;  // the primary key of each index
-  Task task_;                                // outlives a failed poll, so that the retry does not upload the documents again
+  std::map<std::string, std::string> keys_;    // the primary key of each index
+  std::map<std::string, std::string> owners_;  // the table of each index, because two topics can give one name
+  Task task_;                                  // outlives a failed poll, so that the retry does not upload the documents again
 };
 
 }  // namespace
