@@ -49,6 +49,7 @@ sluice_large_unit(core PATHS "core/(backup|bus|client|log|node|storage)/")
 sluice_large_unit(plugin PATHS runtime/plugin/)
 sluice_large_unit(pipeline PATHS runtime/pipeline/ runtime/store/)
 sluice_large_unit(config UNOPTIMISED PATHS runtime/config/)
+sluice_large_unit(copy UNOPTIMISED PATHS runtime/app/commands/copy/)
 # Code that runs once for each record belongs in EXCEPT.
 sluice_large_unit(control UNOPTIMISED
   PATHS runtime/app/ runtime/definitions/ runtime/placement/

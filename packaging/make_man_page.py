@@ -50,7 +50,7 @@ def read_help(command: list[str]) -> Help:
         title, *lines = block.splitlines()
         if title.endswith("commands:"):
             result.subcommands += [names.split(",")[0] for names in parse_items(lines)]
-        elif title in ("Positionals:", "Options:"):
+        elif title.startswith(("Positionals:", "Options")):
             result.options |= parse_items(lines)
         elif title == "Examples:":
             result.examples = lines

@@ -91,7 +91,7 @@ constexpr auto kValueNames = std::to_array<ValueName>({
     {"-bytes", "SIZE"},      {"-age", "DURATION"},      {"-ms", "MILLIS"},       {"-time", "TIME"},      {"-offset", "OFFSET"},
     {"-seconds", "SECONDS"}, {"-interval", "SECONDS"},  {"-timeout", "SECONDS"}, {"-key", "KEY"},        {"-table", "TABLE"},
     {"-encoding", "NAME"},   {"-compression", "CODEC"}, {"-sort", "ORDER"},      {"-consumers", "BOOL"}, {"-save", "DIR"},
-    {"-option", "SETTING"},
+    {"-option", "SETTING"},  {"-column", "NAME"},       {"-rows", "FILE"},
 });
 
 std::string command_path(const CLI::App* command) {
@@ -127,7 +127,10 @@ class HelpFormatter final : public CLI::Formatter {
     if (std::string allowed = allowed_values_of(*option); !allowed.empty()) notes.push_back(std::move(allowed));
     if (option->get_expected_max() != 0 && !option->get_default_str().empty()) notes.push_back("default: " + option->get_default_str());
     for (const CLI::Option* other : option->get_needs()) notes.push_back("only with " + other->get_name());
-    for (const CLI::Option* other : option->get_excludes()) notes.push_back("not with " + other->get_name());
+    // A command that groups its options has too many conflicts to list. Its error names the two options.
+    for (const CLI::Option* other : option->get_excludes()) {
+      if (option->get_group() == "Options" && other->get_group() == "Options") notes.push_back("not with " + other->get_name());
+    }
     return notes.empty() ? option->get_description() : fmt::format("{} ({})", option->get_description(), fmt::join(notes, "; "));
   }
 

@@ -14,10 +14,13 @@ struct CopyOptions {
   std::vector<std::string> rest{};  // further source files, as a shell expands a glob, and then the destination
   std::vector<std::string> tables{};
   std::string format{};
+  std::string compression{};
   bool follow = false;
   bool replace = false;
   bool append = false;
   bool upsert = false;
+  bool new_files = false;
+  std::string file_column{};
   std::vector<std::string> key{};
   std::vector<std::string> types{};  // COLUMN=TYPE
   bool with_schema = false;

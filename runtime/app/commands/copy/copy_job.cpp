@@ -300,7 +300,7 @@ std::string CopyJob::key() const {
       fmt::format("{::?}", std::array{source.identity, destination.identity, options.format, fmt::format("{::?}", paths),
                                       fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
                                       fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
-  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + options.query)));
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + options.query + (options.dry_run ? "dry run" : ""))));
 }
 
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {

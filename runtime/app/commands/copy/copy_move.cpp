@@ -60,6 +60,13 @@ void CopyMove::adopt_options() {
   if (!options.type_rules.empty()) state["types"] = json::value_from(options.type_rules);
 }
 
+std::vector<std::string> CopyMove::notes() const {
+  if (!has_schema()) return {};
+  std::vector<std::string> lines = deferred_at_start_.notice();
+  lines.insert(lines.begin(), is_dumped_ ? "The schema is copied with pg_dump." : "The schema is translated for the destination.");
+  return lines;
+}
+
 bool CopyMove::has_schema() const {
   return value_field(attempt_.move, "with_schema") == true;
 }

@@ -32,6 +32,8 @@ class CopyMove {
   [[nodiscard]] Result<void> begin(const std::vector<CopiedTable>& tables);
   // Gives a followed copy its work beside the job, if it has any.
   void accompany(CopyWatch& watch);
+  // What --dry-run says about a checked move.
+  [[nodiscard]] std::vector<std::string> notes() const;
   [[nodiscard]] bool is_finished() const;
   [[nodiscard]] bool has_schema() const;
 

@@ -116,7 +116,9 @@ Result<void> WorkDirectory::discard_attempt() const {
 
 void WorkDirectory::remove_if_unused() const {
   std::error_code error;
-  if (!fs::exists(path_ / kAttemptFile, error) && !error) fs::remove_all(path_, error);
+  if (is_removed_ || fs::exists(path_ / kAttemptFile, error) || error) return;
+  fs::remove_all(path_, error);
+  is_removed_ = true;
 }
 
 std::vector<std::string> WorkDirectory::remove_abandoned(const std::function<bool(const CopyAttempt&)>& is_superseded) const {

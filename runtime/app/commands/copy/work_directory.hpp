@@ -27,7 +27,7 @@ struct CopyAttempt {
   std::int64_t edition = 0;   // 0 if an earlier release began it
   std::string options{};      // see plan_options()
   boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
-  boost::json::value load{};  // the state of a LoadRun
+  boost::json::value load{};  // the state of a staged table
   boost::json::value move{};  // the state of a CopyMove
 };
 
@@ -58,6 +58,7 @@ class WorkDirectory {
  private:
   std::filesystem::path path_;
   int lock_;
+  mutable bool is_removed_ = false;  // another process may own the path afterwards
 };
 
 }  // namespace sluice::app

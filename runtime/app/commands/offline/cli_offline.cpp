@@ -33,48 +33,54 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
           "A file, SQLite database or directory, - for standard output, or a URL such as postgres://, s3:// or clickhouse://; further "
           "source files may precede it")
       ->required();
-  command->add_option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated")
-      ->allow_extra_args(false);
-  command->add_option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
-      ->check(CLI::IsMember({"csv", "jsonl", "parquet"}));
-  CLI::Option* follow = command->add_flag("--follow", copy.follow, "Keep copying changes until SIGTERM or Ctrl-C");
-  CLI::Option* replace = command->add_flag("--replace", copy.replace, "Replace the rows that the destination's tables already have");
-  CLI::Option* append = command->add_flag("--append", copy.append, "Add the rows of files to a table that has rows")->excludes(replace);
-  CLI::Option* upsert = command->add_flag("--upsert", copy.upsert, "Update the rows whose key is in the table, and add the others")
-                            ->excludes(replace, append);
-  CLI::Option* fresh = command->add_flag("--fresh", copy.fresh, "Discard an incomplete copy instead of resuming it");
-  CLI::Option* save = command->add_option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
-                          ->excludes(replace, append, fresh);
-  CLI::Option* schema =
-      command->add_flag("--with-schema", copy.with_schema, "Copy a database's whole schema too, so that its application can move")
-          ->excludes(save);
-  command
-      ->add_flag("--defer-foreign-keys", copy.defer_foreign_keys, "With --with-schema, let PostgreSQL check MySQL's foreign keys at commit")
-      ->needs(schema);
-  CLI::Option* finish =
-      command->add_flag("--finish", copy.finish, "End a followed copy: catch up, verify, and clean up both servers")->excludes(save);
-  command->add_option("--type", copy.types, "The type of a new column, such as zip=text, or a rule for --with-schema; may be repeated")
-      ->allow_extra_args(false)
-      ->excludes(save);
-  for (CLI::Option* once : {
-           upsert,
-           command->add_option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated"),
-           command->add_flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores"),
-           command->add_flag("--dry-run", copy.dry_run, "Print the plan, and write nothing"),
-           command->add_option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others"),
-           command->add_option("--query", copy.query, "Export the result of this SQL query"),
-           command->add_flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that looks like a formula"),
-       }) {
-    once->allow_extra_args(false)->excludes(follow, save, schema, finish);
-  }
-  command->add_option("--jobs", copy.jobs, "Connections that copy tables, build indexes or compare at once (default: 4)")
-      ->check(CLI::Range(1, 16))
-      ->excludes(save);
-  command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
-  command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")
-      ->allow_extra_args(false);
-  command->add_option("--plugin-path", copy.plugin_path, "Search this directory for plugins first; may be repeated")
-      ->allow_extra_args(false);
+  const char* group = "Options";
+  const auto flag = [&](const char* name, bool& value, const char* text) { return command->add_flag(name, value, text)->group(group); };
+  const auto option = [&](const char* name, auto& value, const char* text) {
+    return command->add_option(name, value, text)->group(group)->allow_extra_args(false);
+  };
+  option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated");
+  option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
+      ->check(CLI::IsMember({"csv", "json", "jsonl", "parquet"}));
+  CLI::Option* follow = flag("--follow", copy.follow, "Keep copying changes or new files until SIGTERM or Ctrl-C");
+  CLI::Option* dry_run = flag("--dry-run", copy.dry_run, "Print the plan, and write nothing");
+  CLI::Option* fresh = flag("--fresh", copy.fresh, "Discard an incomplete copy instead of resuming it");
+
+  group = "Options for a destination that has rows";
+  CLI::Option* replace = flag("--replace", copy.replace, "Replace the rows that the destination's tables already have");
+  CLI::Option* append = flag("--append", copy.append, "Add the rows of files to a table that has rows")->excludes(replace);
+  CLI::Option* upsert = flag("--upsert", copy.upsert, "Update the rows whose key is in the table, and add the others");
+  upsert->excludes(replace, append);
+  CLI::Option* new_files = flag("--new-files", copy.new_files, "Load only the files that the table does not have yet")->excludes(replace);
+
+  group = "Options for loading files";
+  CLI::Option* type =
+      option("--type", copy.types, "The type of a new column, such as zip=text, or a rule for --with-schema; may be repeated");
+  CLI::Option* key = option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated");
+  CLI::Option* snake_case = flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores");
+  CLI::Option* file_column = option("--file-column", copy.file_column, "Store the name of each row's file in this column");
+  CLI::Option* bad_rows = option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others");
+
+  group = "Options for writing files";
+  CLI::Option* query = option("--query", copy.query, "Export the result of this SQL query")->excludes(follow);
+  option("--compression", copy.compression, "Compress the files that are written")->check(CLI::IsMember({"none", "gzip", "zstd"}));
+  CLI::Option* spreadsheet =
+      flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that looks like a formula");
+
+  group = "Options for moving a database";
+  CLI::Option* schema = flag("--with-schema", copy.with_schema, "Copy a database's whole schema too, so that its application can move");
+  flag("--defer-foreign-keys", copy.defer_foreign_keys, "Let PostgreSQL check MySQL's foreign keys at commit")->needs(schema);
+  CLI::Option* finish = flag("--finish", copy.finish, "End a followed copy: catch up, verify, and clean up both servers");
+  finish->excludes(dry_run, query);
+  CLI::Option* jobs = option("--jobs", copy.jobs, "Connections that copy tables, build indexes or compare at once (default: 4)");
+  jobs->check(CLI::Range(1, 16));
+
+  group = "Options for the job's plugins";
+  option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated");
+  option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated");
+  option("--plugin-path", copy.plugin_path, "Search this directory for plugins first; may be repeated");
+  option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
+      ->excludes(dry_run, fresh, replace, append, upsert, new_files, type, key, snake_case, file_column, bad_rows, query, spreadsheet,
+                 schema, finish, jobs);
 }
 
 void add_init_command(CLI::App& app, CommandLine& line) {

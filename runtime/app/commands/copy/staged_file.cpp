@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/commands/copy/export_run.hpp"
+#include "runtime/app/commands/copy/staged_file.hpp"
 
 #include <cerrno>
 #include <csignal>
@@ -12,9 +12,9 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <sluice/os/file_descriptor.hpp>
 
 #include "runtime/app/commands/copy/errc.hpp"
-#include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
@@ -45,68 +45,92 @@ Result<void> print_exported_file(int file, int output) {
   }
 }
 
-}  // namespace
+class StagedFile final : public Publication {
+ public:
+  explicit StagedFile(CopyState& state) : state_(state), job_(state.job), endpoints_(state.endpoints) {}
 
-Error ExportRun::existing_file() const {
+  bool adopt() override;
+  Result<json::object> describe() override;
+  Result<void> check_may_fill() override;
+  Result<Earlier> resume(const CopyAttempt& /*wanted*/) override { return Earlier::kDiscarded; }
+  Result<bool> begin(const std::optional<LoadPlan>& plan) override;
+  Result<CopySummary> publish(CopyOutcome outcome) override;
+
+ private:
+  [[nodiscard]] Result<void> complete(CopyOutcome& outcome);
+  [[nodiscard]] Result<void> rename_into_place() const;
+  [[nodiscard]] Error existing_file() const;
+
+  CopyState& state_;
+  CopyJob& job_;
+  CopyEndpoints& endpoints_;
+  json::array columns_;  // of the input files
+  fs::path target_;      // with links resolved
+  std::error_code unresolved_;
+  fs::path temporary_;  // in a private directory
+  FileDescriptor result_;
+  FileDescriptor standard_output_;
+};
+
+Error StagedFile::existing_file() const {
   Error error(CopyErrc::kNotEmpty, fmt::format("{} already exists; nothing was copied", job_.destination.shown));
   error.with("hint", "Pass --replace to replace the file.");
   return error;
 }
 
-Result<void> ExportRun::prepare() {
-  std::error_code error;
-  fs::path directory = work_.path() / "export";
-  if (job_.writes_standard_output()) {
-    standard_output_.reset(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
-    if (!standard_output_ || dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return fail(errno_error(errno, "cannot write to standard output"));
-  } else {
-    target_ = fs::weakly_canonical(job_.destination.path, error);
-    if (error) return fail(errno_error(error.value(), "cannot resolve " + job_.destination.shown));
-    if (!job_.options.replace && fs::exists(fs::symlink_status(target_, error))) return fail(existing_file());
-    directory = target_.parent_path() / (".sluice-" + work_.path().filename().string());
+bool StagedFile::adopt() {
+  temporary_ = state_.work.path() / "export" / "partial";
+  if (!job_.writes_standard_output()) {
+    target_ = fs::weakly_canonical(job_.destination.path, unresolved_);
+    temporary_ = target_.parent_path() / (".sluice-" + state_.work.path().filename().string()) / "partial";
   }
-  temporary_ = directory / "partial";
   job_.request.sink.plugin_config["path"] = config_literal(temporary_.string());
-  fs::remove_all(directory, error);
-  SLUICE_CHECK(work_.discard_attempt());
-  SLUICE_CHECK(check_source());
-  fs::create_directories(directory.parent_path(), error);
-  if (!error && mkdir(directory.c_str(), 0700) == 0) result_.reset(open(temporary_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0666));
-  if (result_) return {};
-  return fail(errno_error(error ? error.value() : errno, "cannot create a file in " + directory.parent_path().string()));
+  return true;
 }
 
-Result<void> ExportRun::check_source() {
-  attempt_ = {.run = random_copy_name(job_.run_prefix()), .slot = random_copy_name("sluice_"), .edition = job_.request.edition};
-  SLUICE_TRY(attempt_.input, input_digest(job_.paths));
-  SLUICE_CHECK(endpoints_.configure(attempt_));
+Result<json::object> StagedFile::describe() {
+  if (unresolved_) return fail(errno_error(unresolved_.value(), "cannot resolve " + job_.destination.shown));
   SLUICE_CHECK(endpoints_.check_source());
   if (const std::vector<std::string> tables = endpoints_.source_tables(); tables.size() > 1) {
     return fail(copy_failure(
         "source", "", fmt::format("a file holds one table, but there are {}, such as {} and {}", tables.size(), tables[0], tables[1]),
         "Select one with --table or --query, or copy them to a directory."));
   }
-  if (!job_.reads_files_once()) return {};
-  SLUICE_TRY(const LoadPlan plan, survey_input(console_, job_, endpoints_, {{"name", job_.table}}));
-  SLUICE_CHECK(adopt_plan(console_, job_.options, work_, plan, attempt_));
-  columns_ = plan.load.at("columns").as_array();
-  if (!columns_.empty()) job_.request.sink.plugin_config["export_columns"] = config_literal(json::serialize(columns_));
-  return endpoints_.configure(attempt_);
+  return json::object{{"name", job_.table}};
 }
 
-void ExportRun::run(bool shows_log) {
-  CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
-  watch.expect_rows(number_or_zero(attempt_.plan, "rows"));
-  watch.run(endpoints_, shows_log);
+Result<void> StagedFile::check_may_fill() {
+  std::error_code ignored;
+  if (job_.writes_standard_output() || job_.options.replace || !fs::exists(fs::symlink_status(target_, ignored))) return {};
+  return fail(existing_file());
 }
 
-Result<void> ExportRun::complete(CopyOutcome& outcome) {
+Result<bool> StagedFile::begin(const std::optional<LoadPlan>& plan) {
+  if (job_.writes_standard_output()) {
+    standard_output_.reset(fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1));
+    if (!standard_output_ || dup2(STDERR_FILENO, STDOUT_FILENO) < 0) return fail(errno_error(errno, "cannot write to standard output"));
+  }
+  if (plan) {
+    SLUICE_CHECK(adopt_plan(state_.console, job_.options, state_.work, *plan, state_.attempt));
+    columns_ = plan->load.at("columns").as_array();
+    if (!columns_.empty()) job_.request.sink.plugin_config["export_columns"] = config_literal(json::serialize(columns_));
+    SLUICE_CHECK(state_.configure());
+  }
+  const fs::path directory = temporary_.parent_path();
+  std::error_code error;
+  fs::remove_all(directory, error);
+  fs::create_directories(directory.parent_path(), error);
+  if (!error && mkdir(directory.c_str(), 0700) == 0) result_.reset(open(temporary_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0666));
+  if (result_) return true;
+  return fail(errno_error(error ? error.value() : errno, "cannot create a file in " + directory.parent_path().string()));
+}
+
+Result<void> StagedFile::complete(CopyOutcome& outcome) {
   if (outcome.failure) {
     if (outcome.failure->is(CopyErrc::kInterrupted)) outcome.failure->with("hint", "Run the same command again; an export starts over.");
     return fail(std::move(outcome.failure->with("note", "nothing was written to " + job_.destination.shown)));
   }
-  if (input_digest(job_.paths).value_or("") != attempt_.input)
-    return fail(copy_failure("source", "", "the input has changed during the copy", ""));
+  SLUICE_CHECK(state_.check_input_unchanged(""));
   json::object arguments;
   if (outcome.delivered == 0) {
     if (job_.reads_sqlite) {
@@ -118,13 +142,13 @@ Result<void> ExportRun::complete(CopyOutcome& outcome) {
   }
   SLUICE_TRY(const json::value finished, endpoints_.act(endpoints_.sink(), "destination", "finish_export", arguments));
   for (const json::value& column : array_field(finished, "inexact")) {
-    outcome.warnings.push_back(fmt::format("some values of {0} do not fit its Parquet type; the column _sluice_original_{0} has their text",
-                                           std::string_view(column.as_string())));
+    state_.warnings.push_back(fmt::format("some values of {0} do not fit its Parquet type; the column _sluice_original_{0} has their text",
+                                          std::string_view(column.as_string())));
   }
   return job_.writes_standard_output() ? Result<void>() : rename_into_place();
 }
 
-Result<void> ExportRun::rename_into_place() const {
+Result<void> StagedFile::rename_into_place() const {
   const auto failure = [&] { return fail(errno_error(errno, "cannot write " + job_.destination.shown)); };
   struct stat old{};
   if (stat(target_.c_str(), &old) == 0) {
@@ -143,23 +167,23 @@ Result<void> ExportRun::rename_into_place() const {
   return {};
 }
 
-ExitCode ExportRun::finish(CopyOutcome outcome) {
-  Result<void> written = complete(outcome);
+Result<CopySummary> StagedFile::publish(CopyOutcome outcome) {
+  const Result<void> written = complete(outcome);
   std::error_code ignored;
   fs::remove_all(temporary_.parent_path(), ignored);
-  work_.remove_if_unused();
-  if (written && standard_output_) written = print_exported_file(result_.get(), standard_output_.get());
-  if (!written) return console_.report(written.error());
-  for (const std::string& warning : console_.json() ? std::vector<std::string>() : outcome.warnings) console_.warn("warning: " + warning);
+  state_.work.remove_if_unused();  // printing can end the process
+  SLUICE_CHECK(written);
+  if (standard_output_) SLUICE_CHECK(print_exported_file(result_.get(), standard_output_.get()));
   if (outcome.tables.empty()) outcome.tables[job_.table] = outcome.rows;
-  json::object result{{"rows", outcome.rows},
-                      {"tables", json::value_from(outcome.tables)},
-                      {"resumed", false},
-                      {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
-                      {"warnings", json::value_from(outcome.warnings)}};
-  if (!attempt_.plan.is_null()) result["plan"] = attempt_.plan;
-  console_.print_result(result, fmt::format("Copied {} to {}.\n", counted_noun(outcome.rows, "row"), printable(job_.destination.shown)));
-  return ExitCode::kOk;
+  return CopySummary{.rows = outcome.rows,
+                     .tables = json::value_from(outcome.tables).as_object(),
+                     .text = fmt::format("Copied {} to {}.\n", counted_noun(outcome.rows, "row"), printable(job_.destination.shown))};
+}
+
+}  // namespace
+
+std::unique_ptr<Publication> make_staged_file(CopyState& state) {
+  return std::make_unique<StagedFile>(state);
 }
 
 }  // namespace sluice::app

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/staged_table.hpp"
+
+#include <algorithm>
+#include <ctime>
+#include <tuple>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/bad_rows.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/load_options.hpp"
+#include "runtime/app/commands/copy/load_survey.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/printable.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+constexpr const char* kLoadUnchanged = "the table's rows are unchanged";
+
+class StagedTable final : public Publication {
+ public:
+  explicit StagedTable(CopyState& state) : state_(state), job_(state.job), endpoints_(state.endpoints), attempt_(state.attempt) {}
+
+  bool adopt() override;
+  Result<json::object> describe() override;
+  Result<void> check_may_fill() override;
+  Result<Earlier> resume(const CopyAttempt& wanted) override;
+  Result<bool> begin(const std::optional<LoadPlan>& plan) override;
+  void accompany(CopyWatch& watch) override { watch.on_complete(std::bind_front(&StagedTable::complete, this)); }
+  Result<CopySummary> publish(CopyOutcome outcome) override;
+  // The attempt outlasts the summary, so that a command that has printed none can be repeated.
+  Result<void> release() override { return state_.work.discard_attempt(); }
+
+ private:
+  [[nodiscard]] bool is_direct() const;
+  [[nodiscard]] Result<json::value> step(const char* name, json::object arguments = {});
+  [[nodiscard]] Result<void> note(const char* member, json::value value);
+  [[nodiscard]] Result<std::string> status();
+  [[nodiscard]] Result<void> discard();
+  // Runs after the last row, while the sink is still open.
+  [[nodiscard]] Result<void> complete(pipeline::Supervisor& supervisor, const store::Store& store, const CopyOutcome& outcome);
+  [[nodiscard]] Result<void> commit(const CopyOutcome& outcome);
+  [[nodiscard]] Result<void> clean_up();
+  [[nodiscard]] CopySummary summary() const;
+
+  CopyState& state_;
+  const CopyJob& job_;
+  CopyEndpoints& endpoints_;
+  CopyAttempt& attempt_;
+  json::object table_;
+  bool is_published_ = false;  // by an earlier run
+  bool is_empty_ = false;      // the input has no rows
+};
+
+bool StagedTable::is_direct() const {
+  return value_field(value_field(attempt_.load, "setting"), "direct") == true;
+}
+
+Result<json::value> StagedTable::step(const char* name, json::object arguments) {
+  arguments["step"] = name;
+  return endpoints_.act(endpoints_.sink(), "destination", "load_target", arguments);
+}
+
+Result<void> StagedTable::note(const char* member, json::value value) {
+  attempt_.load.as_object()[member] = std::move(value);
+  return state_.store();
+}
+
+bool StagedTable::adopt() {
+  if (!attempt_.load.is_null()) return true;
+  // The time lets a later load recognize abandoned staging tables.
+  attempt_.run = random_copy_name(fmt::format("copy_load_{:08x}", std::time(nullptr)));
+  attempt_.load = json::object{{"setting", json::object{{"mode", "create"}}}};
+  return true;
+}
+
+Result<json::object> StagedTable::describe() {
+  SLUICE_CHECK(endpoints_.check_source());
+  const auto names_table = [](const std::string& setting) { return setting.starts_with("table="); };
+  const bool is_named = !job_.options.tables.empty() || std::ranges::any_of(job_.options.destination_settings, names_table);
+  SLUICE_TRY(const json::value table, step("describe", {{"is_named", is_named}}));
+  return table_ = table.as_object();
+}
+
+Result<void> StagedTable::check_may_fill() {
+  const json::value table = table_;
+  const CopyOptions& options = job_.options;
+  const json::value& has_rows = value_field(table, "has_rows");
+  if (value_field(table, "exists") != true || has_rows == false || options.replace || options.append || options.upsert) return {};
+  return fail(Error(CopyErrc::kNotEmpty,
+                    fmt::format("table {} {}; nothing was copied", text_field(table, "name"),
+                                has_rows.is_null() ? "may already have rows, which this user cannot read" : "already has rows"))
+                  .with("hint", "Pass --append to add the rows, --upsert to update them by key, or --replace."));
+}
+
+Result<std::string> StagedTable::status() {
+  if (value_field(attempt_.load, "is_published") == true) return "published";
+  const json::value& token = value_field(attempt_.load, "token");
+  if (is_direct() && token.is_null()) return "none";
+  SLUICE_TRY(const json::value found, step("status", is_direct() ? json::object{{"token", token}} : json::object()));
+  return text_field(found, "state");
+}
+
+// Without its tables at the destination, an attempt cannot resume, so a crash in between does no harm.
+Result<void> StagedTable::discard() {
+  SLUICE_CHECK(step("forget"));
+  return state_.work.discard_attempt();
+}
+
+Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
+  const auto command = [](const CopyAttempt& each) { return std::tie(each.input, each.options, each.replaces, each.appends); };
+  const bool is_same = !job_.options.fresh && command(wanted) == command(attempt_);
+  // Whatever its other options, an append would repeat the rows of a published load.
+  const bool may_repeat = !job_.options.fresh && job_.options.append && wanted.input == attempt_.input;
+  SLUICE_TRY(const std::string found, is_same || may_repeat ? status() : Result<std::string>("none"));
+  if (found == "unknown" && job_.options.append) {
+    return fail(copy_failure("destination", "", "an earlier run was stopped while it committed, so the table has all of its rows or none",
+                             "Look at the table. If the rows are missing, pass --fresh."));
+  }
+  const json::value& known = value_field(attempt_.load, "table");
+  const bool is_same_table = value_field(known, "name") == table_.at("name") && value_field(known, "columns") == table_.at("columns");
+  // A replace or an upsert is repeated, because the table may have changed since.
+  const bool is_done = found == "published" && !job_.options.replace && !job_.options.upsert;
+  if (is_done) SLUICE_CHECK(describe());
+  if (is_done && (table_.at("has_rows") != false || routes_records(job_))) {
+    state_.resumes = is_published_ = true;
+    if (job_.paths.empty()) {
+      state_.warnings.push_back(
+          fmt::format("the copy of {}Z was complete, so the objects were not read again", attempt_.began.substr(0, 19)));
+    }
+    return Earlier::kPublished;
+  }
+  SLUICE_CHECK(check_may_fill());
+  state_.resumes = found == "staged" && is_same && is_same_table;
+  if (!state_.resumes) {
+    SLUICE_CHECK(discard());
+    return Earlier::kDiscarded;
+  }
+  attempt_.load.at("setting").as_object()["resumed"] = true;
+  SLUICE_CHECK(state_.configure());
+  return Earlier::kResumed;
+}
+
+Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
+  const std::string identity = fmt::format("{:?} {::?} {:?} {::?} {:?} {}", job_.source.identity, job_.paths, job_.destination.identity,
+                                           job_.options.destination_settings, job_.schema, json::serialize(table_.at("name")));
+  attempt_.load = json::object{{"table", table_}, {"ends", fmt::format("{:016x}", xxh3_64(as_bytes(identity)))}};
+  json::object setting{{"mode", unplanned_mode(job_.options)}, {"direct", true}};
+  bool is_partial_update = false;
+  if (plan) {
+    if (plan->shown.at("rows") == 0 && (has_columns(*plan) || !job_.paths.empty())) {
+      if (job_.options.replace && table_.at("has_rows") != false)
+        return fail(copy_failure("source", "", "the input has no rows", "").with("note", kLoadUnchanged));
+      is_empty_ = true;
+      return false;
+    }
+    SLUICE_CHECK(adopt_plan(state_.console, job_.options, state_.work, *plan, attempt_));
+    if (has_columns(*plan)) {
+      setting = plan->load;
+      // A staging table cannot tell a missing value from a default.
+      is_partial_update = job_.options.upsert && plan->source.contains("is_sparse") && table_.at("has_rows") != false;
+      setting["direct"] = is_partial_update || !job_.options.bad_rows.empty();
+    } else if (!attempt_.options.empty()) {
+      return fail(copy_failure("source", "", "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
+    }
+  }
+  // The attempt comes first, so that a later run finds the staging table.
+  SLUICE_CHECK(note("setting", setting));
+  SLUICE_CHECK(state_.configure());
+  const Result<json::value> begun = step("begin");
+  if (!begun) {
+    std::ignore = discard();
+    return fail(begun.error());
+  }
+  if (value_field(*begun, "direct") == is_direct()) return true;
+  if (is_partial_update) {
+    SLUICE_CHECK(discard());
+    return fail(copy_failure("destination", "", "some rows lack columns that others have, so this upsert needs a unique index on its key",
+                             "Create that index, or give every row the same columns.")
+                    .with("note", kLoadUnchanged));
+  }
+  setting["direct"] = !is_direct();
+  SLUICE_CHECK(note("setting", setting));
+  SLUICE_CHECK(state_.configure());
+  return true;
+}
+
+Result<void> StagedTable::complete(pipeline::Supervisor& supervisor, const store::Store& store, const CopyOutcome& outcome) {
+  SLUICE_CHECK(state_.check_input_unchanged("Run the command again."));
+  const std::filesystem::path& file = job_.options.bad_rows;
+  SLUICE_TRY(const std::uint64_t bad_rows, file.empty() ? Result<std::uint64_t>(0) : write_bad_rows(store, attempt_.run, file));
+  const std::uint64_t rows = attempt_.plan.is_null() ? outcome.rows : number_or_zero(attempt_.plan, "rows") - bad_rows;
+  const bool replaces_rows = job_.options.replace && attempt_.load.at("table").at("has_rows") != false;
+  if (rows == 0 && bad_rows == 0 && !replaces_rows) return {};
+  if (rows == 0)
+    return fail(copy_failure("source", "", bad_rows == 0 ? "the input has no rows" : "every row was rejected; see " + file.string(), ""));
+  attempt_.load.as_object()["bad_rows"] = bad_rows;
+  SLUICE_CHECK(note("rows", rows));
+  if (!is_direct()) return {};
+  SLUICE_TRY(const auto action, supervisor.find_action(attempt_.run, "load_commit"));
+  for (const bool commits : {false, true}) {
+    const std::string arguments = json::serialize(json::object{{"rows", rows}, {"commit", commits}});
+    SLUICE_TRY(const auto response, supervisor.act(attempt_.run, action, arguments, {.timeout = std::chrono::hours(24)}));
+    if (!response) return fail(copy_failure("destination", response.error().code, response.error().text, response.error().hint));
+    SLUICE_CHECK(commits ? note("is_published", true) : note("token", json::parse(*response).at("token")));
+  }
+  return {};
+}
+
+Result<void> StagedTable::commit(const CopyOutcome& outcome) {
+  std::optional<Error> failure = outcome.failure;
+  bool may_resume = !outcome.has_ended && !outcome.has_bad_input && !is_direct();
+  if (!failure && !is_direct()) {
+    const Result<json::value> published = step("publish", {{"rows", number_or_zero(attempt_.load, "rows")}});
+    if (!published) failure = published.error();
+    may_resume = failure && !has_cause(*failure, "load.refused");
+  }
+  if (!failure) return {};
+  // The response to a commit may have been lost.
+  const std::string found = value_field(attempt_.load, "rows").is_null() ? "none" : status().value_or("unknown");
+  if (found == "published") return {};
+  if (found == "unknown")
+    return fail(std::move(failure->with("note", "the table has all of the new rows or none; run the same command again")));
+  if (!may_resume) std::ignore = discard();
+  return fail(std::move(
+      failure->with("note", value_field(value_field(attempt_.load, "table"), "exists") == true ? kLoadUnchanged : "nothing was copied")));
+}
+
+Result<void> StagedTable::clean_up() {
+  SLUICE_CHECK(note("is_published", true));
+  if (const auto forgotten = step("forget"); !forgotten)
+    state_.warnings.push_back("cannot drop this copy's tables sluice_load_*: " + forgotten.error().message());
+  const auto is_superseded = [&](const CopyAttempt& other) {
+    return value_field(other.load, "ends") == value_field(attempt_.load, "ends");
+  };
+  for (const std::string& run : state_.work.remove_abandoned(is_superseded)) {
+    config::ConnectorConfig sink = endpoints_.sink();
+    sink.key = run;
+    std::ignore = endpoints_.act(sink, "destination", "load_target", {{"step", "forget"}});
+  }
+  return {};
+}
+
+Result<CopySummary> StagedTable::publish(CopyOutcome outcome) {
+  if (is_empty_) return summary();
+  if (!is_published_) SLUICE_CHECK(commit(outcome));
+  if (job_.options.replace && routes_records(job_))
+    state_.warnings.emplace_back("--replace cannot empty the tables that the records choose, so any rows that they had are still there");
+  SLUICE_CHECK(clean_up());
+  return summary();
+}
+
+CopySummary StagedTable::summary() const {
+  const std::uint64_t rows = number_or_zero(attempt_.load, "rows");
+  const std::uint64_t bad_rows = number_or_zero(attempt_.load, "bad_rows");
+  const std::string name = routes_records(job_) ? job_.table : std::string(attempt_.load.at("table").at("name").as_string());
+  const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
+  std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
+  if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
+  const std::string file = job_.options.bad_rows.empty() ? "the earlier run's file" : job_.options.bad_rows.string();
+  if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), file);
+  CopySummary result{.rows = rows, .tables = {{table, rows}}, .text = printable(text) + "\n"};
+  if (!job_.options.bad_rows.empty()) result.details["bad_rows"] = bad_rows;
+  return result;
+}
+
+}  // namespace
+
+std::unique_ptr<Publication> make_staged_table(CopyState& state) {
+  return std::make_unique<StagedTable>(state);
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+
+#include "runtime/app/commands/copy/publication.hpp"
+
+namespace sluice::app {
+
+// Loads files into a SQL table, which gets all rows or none.
+[[nodiscard]] std::unique_ptr<Publication> make_staged_table(CopyState& state);
+
+}  // namespace sluice::app
