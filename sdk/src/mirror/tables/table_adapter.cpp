@@ -235,6 +235,10 @@ void TableAdapter::finish_staging(const TrackedTable& table) {
 
 bool TableAdapter::write_bulk(const BulkOperation& operation, WriteOptions options) {
   const auto is_outdated = [&](const TrackedTable* table) { return work_.layouts.get(table->target.table).is_outdated; };
+  // A reload that had no rows leaves its empty table outdated until the first write.
+  for (const TrackedTable* const read : std::span(operation.tables).subspan(1)) {
+    if (is_outdated(read) && !work_.layouts.get(read->target.table).has_staging) definitions_.redefine(read->target.table);
+  }
   const auto lacks_rows = [&](const TrackedTable* table) { return is_outdated(table) || work_.marks.find_incomplete(copy_of(*table)); };
   if (std::ranges::any_of(std::span(operation.tables).subspan(1), lacks_rows)) return false;
   const std::string& name = operation.tables.at(0)->target.table;

@@ -16,6 +16,8 @@ void Workspace::begin() {
   first_uses_.clear();
   used_pins_.clear();
   attempted_end_.reset();
+  // This target's state outlives a failure, so a retry would take an unsaved pin or queue for a durable one.
+  if (has_failed_checkpoint_ && atomicity == Atomicity::kPerTable) checkpoint();
 }
 
 void Workspace::commit() {
@@ -52,10 +54,12 @@ void Workspace::rollback() {
 
 void Workspace::checkpoint() {
   if (atomicity == Atomicity::kTransaction) return;
+  has_failed_checkpoint_ = true;
   target.sync();
   mark_reported(/*at_once=*/true);
   state.save();
   unsaved_uses_.clear();
+  has_failed_checkpoint_ = false;
 }
 
 void Workspace::recover() {

@@ -83,6 +83,7 @@ class Workspace {
   std::set<std::string> used_pins_;
   std::optional<std::uint64_t> attempted_end_;  // before this transaction
   bool has_buffered_ = false;
+  bool has_failed_checkpoint_ = false;
   bool is_flushing_ = false;  // still set after a failure, which explains the rows that later operations have missed
 };
 

@@ -86,11 +86,13 @@ class Simulation {
       action();
     } catch (const Crash&) {
       source_.history.emplace_back("crash");
+      interrupted_topics_ = delivered_topics_;
       has_crashed_ = false;
       sink_.stop();
     } catch (const OutcomeError& error) {
       if (error.outcome().code != "memory.outage") throw;
       source_.history.emplace_back("outage");
+      interrupted_topics_ = delivered_topics_;
     }
   }
 
@@ -111,6 +113,7 @@ class Simulation {
       const std::string& topic = std::next(source_.topics.begin(), static_cast<std::ptrdiff_t>(pick(source_.topics.size())))->first;
       const std::size_t count = 1 + pick(pick(2) == 0 ? 5 : 60);
       source_.history.push_back(fmt::format("deliver {} of {} from {}", count, topic, source_.topics[topic].size() - sink_.lag(topic)));
+      delivered_topics_.insert(topic);
       sink_.deliver(topic, count);
     }
     check_no_false_alarm();
@@ -142,6 +145,14 @@ class Simulation {
     }
   }
 
+  // Without transactions, an interrupted rename may already have dropped the old name's staging table, or moved its rows. An alarm about
+  // that name is then true until the rename is repeated.
+  [[nodiscard]] bool has_interrupted_rename(const std::string& name) const {
+    const std::string later = "public." + name.substr(name.find('.') + 1) + 'r';
+    const auto is_later_name = [&](const std::string& topic) { return topic.starts_with(later); };
+    return db_.atomicity != Atomicity::kTransaction && std::ranges::any_of(interrupted_topics_, is_later_name);
+  }
+
   void check_no_false_alarm() const {
     if (drops_targets_ || !db_.retypes) return;
     for (const Condition& condition : sink_.host.conditions()) {
@@ -151,7 +162,7 @@ class Simulation {
           (condition.code == "mirror.held" && (source_.has_poison || condition.text.find("being renamed") != std::string::npos));
       const bool may_miss_bulk = source_.has_poison || db_.atomicity == Atomicity::kPerTable;
       if (may_miss_bulk && condition.text.find(kMissedBulkChange) != std::string::npos) continue;
-      if (!is_expected) throw std::logic_error("a false alarm: " + condition.text);
+      if (!is_expected && !has_interrupted_rename(condition.subject)) throw std::logic_error("a false alarm: " + condition.text);
     }
   }
 
@@ -167,12 +178,17 @@ class Simulation {
     }
     for (const Condition& condition : sink_.host.conditions()) {
       if (db_.rounds && condition.code == "value.rounded") continue;
-      EXPECT_TRUE(source_.dropped.contains(condition.subject.substr(condition.subject.find('.') + 1))) << condition.text;
+      const std::string name = condition.subject.substr(condition.subject.find('.') + 1);
+      // A replay can create a dropped target again, beside the one that has its later name.
+      const bool is_old_name =
+          drops_targets_ && condition.code == "mirror.dropped" &&
+          std::ranges::any_of(source_.tables, [&](const auto& table) { return table.second.name.starts_with(name + 'r'); });
+      EXPECT_TRUE(source_.dropped.contains(name) || is_old_name) << condition.text;
     }
     for (const auto& [name, table] : db_.tables) EXPECT_TRUE(names.contains(name) || drops_targets_) << "table " << name << " is left over";
     // A table that the source has dropped can stay held.
     const bool holds = std::ranges::any_of(sink_.host.conditions(), [](const Condition& shown) { return shown.code == "mirror.held"; });
-    for (const auto& [key, value] : db_.state) EXPECT_TRUE(holds || key.find(":queue:") == std::string::npos) << "a queue is left over";
+    for (const auto& [key, value] : db_.state) EXPECT_TRUE(holds || key.find(":queue:") == std::string::npos) << key << " is left over";
     EXPECT_TRUE(sink_.dead_letters.empty());
   }
 
@@ -184,6 +200,8 @@ class Simulation {
   const bool drops_targets_ = pick(6) == 0;
   bool has_crashed_ = false;
   std::set<std::string> anchors_;
+  std::set<std::string> delivered_topics_;
+  std::set<std::string> interrupted_topics_;  // delivered before the last fault
 };
 
 std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
@@ -191,19 +209,26 @@ std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
   return given == nullptr ? fallback : std::stoull(given);
 }
 
+void simulate(std::uint64_t seed) {
+  Simulation simulation(seed);
+  try {
+    simulation.run();
+  } catch (const std::exception& error) {
+    ADD_FAILURE() << error.what();
+  }
+  ASSERT_FALSE(::testing::Test::HasFailure()) << "SLUICE_TEST_SEED=" << seed << " SLUICE_MIRROR_SEEDS=1\n" << simulation.describe();
+}
+
+TEST(MirrorSimulation, RareHistoriesEndEqual) {
+  for (const std::uint64_t seed : {3632, 12012, 20146, 106883, 108858, 110388, 112777, 114202, 205190, 207656, 210380, 214073})
+    ASSERT_NO_FATAL_FAILURE(simulate(seed));
+}
+
 TEST(MirrorSimulation, TheTargetEndsEqualToItsSource) {
   const std::uint64_t first = number_from("SLUICE_TEST_SEED", std::random_device()());
   const std::uint64_t count = number_from("SLUICE_MIRROR_SEEDS", 300);
   std::cout << "SLUICE_TEST_SEED=" << first << '\n';
-  for (std::uint64_t seed = first; seed < first + count; ++seed) {
-    Simulation simulation(seed);
-    try {
-      simulation.run();
-    } catch (const std::exception& error) {
-      ADD_FAILURE() << error.what();
-    }
-    ASSERT_FALSE(HasFailure()) << "SLUICE_TEST_SEED=" << seed << " SLUICE_MIRROR_SEEDS=1\n" << simulation.describe();
-  }
+  for (std::uint64_t seed = first; seed < first + count; ++seed) ASSERT_NO_FATAL_FAILURE(simulate(seed));
 }
 
 }  // namespace
