@@ -94,7 +94,8 @@ class Events(unittest.TestCase):
     def test_sinks_write_the_same_events_unless_asked_for_the_envelope(self):
         text = 'up\n\n{"level": "error"}\n'
         source = self.from_file("app.log", text)
-        options = {"individual": {}, "ndjson": {"format": "ndjson"}, "text": {"format": "text"}, "wrapped": {"record_envelope": True}}
+        options = {"usual": {}, "individual": {"format": "individual"}, "keyed": {"idempotent": True}, "ndjson": {"format": "ndjson"},
+                   "text": {"format": "text"}, "wrapped": {"format": "individual", "record_envelope": True}}
         endpoints = {name: self.endpoint() for name in options}
         self.job("ship", source, to_file("relay"), to_file("events", format="ndjson"), to_file("envelopes", record_envelope=True),
                  job_section("sinks.lake", "s3_sink", directory="../lake", compression="none"), job_section("sinks.show", "stdout_sink"),
@@ -105,7 +106,9 @@ class Events(unittest.TestCase):
         self.assertEqual("".join(endpoints["text"][1]), text)
         self.assertEqual(self.written("events"), [self.line_event("app.log", message="up"), {"level": "error"}])
         events = self.daemon.read("events.out")
-        self.assertEqual(endpoints["individual"][1], events.splitlines())
+        self.assertEqual([event for body in endpoints["usual"][1] for event in json.loads(body)], self.written("events"))
+        for name in "individual", "keyed":
+            self.assertEqual(endpoints[name][1], events.splitlines())
         self.assertEqual("".join(endpoints["ndjson"][1]), events)
         self.assertEqual("".join(path.read_text() for path in sorted(self.daemon.root.glob("lake/ship/**/*.ndjson"))), events)
         self.assertIn(events.splitlines()[0], self.daemon.log())

@@ -128,7 +128,8 @@ class Http(Destination):
                 self.answer(200)
 
             def do_POST(self):
-                received.extend(map(json.loads, self.read_body().splitlines()))
+                for value in map(json.loads, self.read_body().splitlines()):
+                    received.extend(value if isinstance(value, list) else [value])
                 self.answer(200)
 
         server = QuietServer(Collector)

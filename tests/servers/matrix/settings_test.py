@@ -60,6 +60,8 @@ def without_events(ends):
     parses_for_events = ends[0]["plugin"] == "syslog_source" and ends[1]["plugin"] in ("file_sink", "http_sink", "loki_sink", "s3_sink", "stdout_sink")
     for end in ends:
         end["plugin_config"].pop(derived.get(end["plugin"], "record_envelope"), None)
+        if end["plugin"] == "http_sink":
+            end["plugin_config"].pop("format", None)
         for key in ("event", "transforms", "failure") if parses_for_events else ("event",):
             end.pop(key, None)
     return ends

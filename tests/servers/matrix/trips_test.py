@@ -40,13 +40,6 @@ class MirroredTables(of.PostgresChanges):
     prelude = MIRRORED
 
 
-class HttpBatches(to.Http):
-    """The format `individual` means one request per record."""
-
-    def addresses(self):
-        return super().addresses() | {"format": "ndjson", "payload_only": True}
-
-
 class TripsCase(unittest.TestCase):
     def check(self, job, what, send, has_arrived):
         proxy, delivered = job.proxy, job.daemon.delivered(job.keys["sink"])
@@ -61,7 +54,7 @@ class TripsCase(unittest.TestCase):
 
     def count_records(self, row):
         job_class = recovery_test.KafkaJob if row.plugin.startswith("kafka") else ProxiedJob
-        job = job_class(self, row.origin, HttpBatches if row.destination is to.Http else row.destination, row.plugin.rpartition("_")[2])
+        job = job_class(self, row.origin, row.destination, row.plugin.rpartition("_")[2])
         job.send(20)
         job.expect_rows(row.may_repeat)
         self.check(job, f"{RECORDS} records", lambda: job.send(RECORDS), lambda: job.expect_rows(row.may_repeat))

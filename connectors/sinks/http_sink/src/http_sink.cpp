@@ -232,6 +232,8 @@ void HttpSink::settle(Write& write, Chunk chunk, const HttpResult& answer) {
     write.halves.push_back({chunk.first, half});
     return;
   }
+  if (config_.mode == Mode::kJsonArray && is_for_good(*outcome) && outcome->hint.empty())
+    outcome->hint = "if the endpoint takes one record per request and no array, set `format = \"individual\"`";
   outcome->text = fmt::format("{} {}: {}", name_of(config_.method), shown_url_, outcome->text);
   fail(write, chunk, *outcome);
 }
