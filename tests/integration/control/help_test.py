@@ -42,6 +42,11 @@ class Help(unittest.TestCase):
         self.assertRegex(self.help["run",], r"--until-drained  +Exit")
         self.assertNotIn("tables", self.help["consume",])
 
+    def test_the_options_of_copy_are_grouped_by_job(self):
+        text = self.help["copy",]
+        self.assertNotIn("not with", text)
+        self.assertRegex(text, r"(?s)Options for loading files:\n.*--bad-rows.*Options for moving a database:\n.*--with-schema")
+
     def test_examples_use_existing_commands_and_options(self):
         examples = [line.split() for text in self.help.values() for line in re.findall(r"^  sluice (.*)", text, re.MULTILINE)]
         commands = [max((path for path in self.help if path == tuple(words[:len(path)])), key=len) for words in examples]

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice copy --with-schema` between PostgreSQL databases. pg_dump and the server's own queries judge the result."""
 import contextlib
+import json
 import os
 import random
 import subprocess
@@ -124,6 +125,22 @@ class Followed(MoveCase):
         self.assertEqual((result["not_carried_over"], result["warnings"], result["not_compared_again"]), ([], [], []))
         self.assertEqual([row["sql"] for row in result["statements"] if "CREATE INDEX" in row["sql"]], [])
         self.assert_moved(APPLICATION)
+
+    def test_a_dry_run_changes_neither_server_nor_an_unfinished_move(self):
+        def plan():
+            return json.loads(self.finish(self.start(OLD, NEW, "--with-schema", "--follow", "--dry-run", "--json"))[0])["plan"]
+
+        self.old(f"{PARENTS}; CREATE TABLE visits (page text); INSERT INTO visits VALUES ('/')")
+        before, shown = (self.dump("shop"), self.dump("warehouse")), plan()
+        self.assertLessEqual({"public.child", "public.parent"}, set(shown["tables"]))
+        self.assertIn("--finish will copy 1 table", " ".join(shown["notes"]))
+        self.assertEqual((self.dump("shop"), self.dump("warehouse")), before)
+        self.assertEqual((self.sql("TABLE pg_replication_slots"), self.work_directories()), ("", []))
+        self.stop(self.follow(OLD, "--with-schema"))
+        self.old("INSERT INTO parent (id) VALUES (77)")
+        plan()
+        self.finish_copy()
+        self.assert_moved(INSERT)
 
     def test_migrations_during_the_copy_arrive(self):
         self.old(f"{PARENTS}; CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE mood AS ENUM ('b'); CREATE TABLE amounts (id int PRIMARY KEY, n int); INSERT INTO amounts VALUES (1, 1)")

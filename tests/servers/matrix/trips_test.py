@@ -3,6 +3,7 @@
 
 The groups are those of recovery_test.py. Usage: BUILD [GROUP...], with sdk/python in PYTHONPATH.
 """
+import json
 import os
 import socket
 import unittest
@@ -11,7 +12,9 @@ from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix import recovery_test
 from tests.servers.matrix.proxied_job import PATIENCE, ROW_BYTES, ProxiedJob
+from tests.support.catalogue import run
 from tests.support.command_line import BUILD, main
+from tests.support.connector_files import job_section
 from tests.support.faulty_proxy import FaultyProxy
 from tests.support.waiting import wait_for
 
@@ -40,6 +43,17 @@ class MirroredTables(of.PostgresChanges):
     prelude = MIRRORED
 
 
+class HttpInJob(to.Http):
+    """Has the settings that a job file derives from the address. Connector files keep their released default, a request for each record."""
+
+    def addresses(self):
+        job = self.daemon.root / "derived.toml"
+        job.write_text("edition = 3\n" + job_section("source", "random_source") + job_section("sink", "http_sink", **super().addresses()))
+        ends = [entry["definition"] for entry in json.loads(run(self.daemon.program, "check", job, "--expand", "--json"))["expansion"]]
+        job.unlink()
+        return next(end["plugin_config"] for end in ends if end["type"] == "sink")
+
+
 class TripsCase(unittest.TestCase):
     def check(self, job, what, send, has_arrived):
         proxy, delivered = job.proxy, job.daemon.delivered(job.keys["sink"])
@@ -54,7 +68,7 @@ class TripsCase(unittest.TestCase):
 
     def count_records(self, row):
         job_class = recovery_test.KafkaJob if row.plugin.startswith("kafka") else ProxiedJob
-        job = job_class(self, row.origin, row.destination, row.plugin.rpartition("_")[2])
+        job = job_class(self, row.origin, HttpInJob if row.destination is to.Http else row.destination, row.plugin.rpartition("_")[2])
         job.send(20)
         job.expect_rows(row.may_repeat)
         self.check(job, f"{RECORDS} records", lambda: job.send(RECORDS), lambda: job.expect_rows(row.may_repeat))
