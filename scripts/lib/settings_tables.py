@@ -2,6 +2,7 @@
 """Writes the settings table of each bundled connector's README from its plugin's JSON Schema.
 
 The keys that docs/reference/connector-settings.md describes are only named, unless the connector has another type, default or range.
+So are the keys that a related connector's page describes in the same words, and the advanced keys.
 """
 import argparse
 import json
@@ -16,9 +17,24 @@ from typing import Any
 ROOT = Path(__file__).resolve().parents[2]
 HEADER = "| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n"
 SHARED_PAGE = "docs/reference/connector-settings.md"
-SHARED_LINE = f"It also has these [shared settings](../../../{SHARED_PAGE}#keys): "
-TABLE = re.compile(re.escape(HEADER) + rf"(?:\|.*\n)*(?:\n{re.escape(SHARED_LINE)}.*\n)?")
+TABLE = re.compile(re.escape(HEADER) + r"(?:\|.*\n)*(?:\n(?:It also has these |`sluice plugin inspect \w+` describes ).*\n)*")
 EDITIONS = "../../../docs/reference/editions.md"
+
+# The page that describes the settings which a connector has in common with a related one. That page must have no entry here.
+RELATED = {
+    "airbyte_source": "sources/singer_source", "kafka_sink": "sources/kafka_source", "mysql_cdc_source": "sources/postgres_cdc_source",
+    "mysql_sink": "sinks/postgres_sink", "mysql_source": "sources/postgres_source",
+} | dict.fromkeys(("clickhouse_sink", "elasticsearch_sink", "elasticsearch_source", "http_sink", "influxdb_sink", "influxdb_source", "loki_sink",
+                   "meilisearch_sink"), "sources/http_source")
+# A page describes these even if the related page does.
+ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "cursor_columns"}
+# Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition.
+ADVANCED = {
+    "accept_unlogged_risk", "acknowledge_gaps_before", "create_scope", "default_id", "defer_tables", "follow_description", "full_schema",
+    "infer_types", "keep_types", "key_format", "load", "mapping", "mirror_protocol", "narrow_numbers", "native_types", "new_url_starts_over",
+    "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows", "payload_only", "row_views", "sink_schemas",
+    "skip_foreign_schemas", "snapshot_as_reload", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers",
+}
 
 Json = dict[str, Any]
 
@@ -113,14 +129,37 @@ def facts(row: str) -> tuple[str, ...]:
     return tuple(cell.strip() for cell in row.split("|")[1:5])
 
 
-def table_of(schema: Json) -> str:
-    shared = {facts(row) for table in TABLE.findall((ROOT / SHARED_PAGE).read_text(encoding="utf-8")) for row in table.splitlines()}
-    if "client_ca_file" in schema["properties"].get("tls", {}).get("properties", {}):  # a listener's files are the server's
-        shared = {row for row in shared if not row[0].startswith("`tls.")}
+def key_of(row: str) -> str:
+    return facts(row)[0].strip("`")
+
+
+def rows_of(page: Path) -> list[str]:
+    return [row for table in TABLE.findall(page.read_text(encoding="utf-8")) for row in table.splitlines(keepends=True) if row.startswith("| `")]
+
+
+def names(chosen: list[str], described: list[str]) -> str:
+    """Lists the keys of the rows `chosen`. A section is named as a whole if they include each of its keys among the rows `described`."""
+    keys = [key_of(row) for row in chosen]
+    sections = [key.partition(".")[0] for key in keys]
+    partial = {key.partition(".")[0] for key in map(key_of, described) if key not in keys}
+    whole = {section for section in sections if sections.count(section) > 1} - partial
+    return ", ".join(dict.fromkeys(f"`{section}.*`" if section in whole else f"`{key}`" for key, section in zip(keys, sections)))
+
+
+def table_of(name: str, schema: Json) -> str:
     every = list(rows(schema, "", default_notes(schema)))
-    named = [facts(row)[0] for row in every if facts(row) in shared]
-    table = HEADER + "".join(row for row in every if facts(row) not in shared)
-    return f"{table}\n{SHARED_LINE}{', '.join(named)}.\n" if named else table
+    shared = rows_of(ROOT / SHARED_PAGE)
+    if "client_ca_file" in schema["properties"].get("tls", {}).get("properties", {}):  # a listener's files are the server's
+        shared = [row for row in shared if not key_of(row).startswith("tls.")]
+    # Each group has the start of its sentence, its rows, and the rows at the place that the sentence names.
+    groups = [(f"It also has these [shared settings](../../../{SHARED_PAGE}#keys)", [row for row in every if facts(row) in map(facts, shared)], shared)]
+    if page := RELATED.get(name):
+        related = rows_of(ROOT / "connectors" / page / "README.md")
+        groups.append((f"It also has these settings of [{Path(page).name}](../../{page}/README.md#settings)",
+                       [row for row in every if row in related and key_of(row) not in ESSENTIAL], related))
+    groups.append((f"`sluice plugin inspect {name}` describes these advanced settings", [row for row in every if key_of(row) in ADVANCED], every))
+    own = [row for row in every if not any(row in chosen for _, chosen, _ in groups)]
+    return HEADER + "".join(own) + "".join(f"\n{start}: {names(chosen, described)}.\n" for start, chosen, described in groups if chosen)
 
 
 def updated(readme: Path, build: Path) -> str | None:
@@ -134,8 +173,8 @@ def updated(readme: Path, build: Path) -> str | None:
     schema = description["connectors"][0]["config_schema"]
     if not schema.get("properties"):
         return page
-    old = TABLE.search(page)
-    return page.replace(old[0], table_of(schema)) if old else f"{page}\n## Settings\n\n{table_of(schema)}"
+    old, table = TABLE.search(page), table_of(readme.parent.name, schema)
+    return page.replace(old[0], table) if old else f"{page}\n## Settings\n\n{table}"
 
 
 def main() -> int:
@@ -144,7 +183,8 @@ def main() -> int:
     parser.add_argument("--check", action="store_true", help="write nothing, and fail if a table is out of date")
     arguments = parser.parse_args()
     status = 0
-    for readme in sorted(ROOT.glob("connectors/s*/*/README.md")):
+    # A page that refers to a related one is written after it.
+    for readme in sorted(ROOT.glob("connectors/s*/*/README.md"), key=lambda readme: (readme.parent.name in RELATED, readme)):
         page = updated(readme, arguments.build.resolve())
         if page is None:
             print(f"skipped {readme.parent.name}: the plugin is not built")

@@ -5,7 +5,7 @@ import subprocess
 import unittest
 from pathlib import Path
 
-from scripts.lib.settings_tables import default_notes
+from scripts.lib.settings_tables import default_notes, table_of
 from tests.support.command_line import main
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -59,6 +59,17 @@ class SettingsTables(unittest.TestCase):
             "keyed": "`true` in `cdc` or `upsert` mode; {} before edition 3",
             "table": '{}; `"c"` in a job since edition 3',
         })
+
+    def test_a_key_is_described_or_named_with_its_place(self):
+        def text(description):
+            return {"type": "string", "default": "", "description": description}
+
+        table = table_of("loki_sink", {"properties": {
+            "tenant": text("Own."), "username": text("User for HTTP basic authentication."), "password": text("In other words."),
+            "load": text("Advanced."), "tls": {"properties": {"ca_file": text("Shared.")}}}})
+        self.assertEqual(re.findall(r"^\| `(.+?)`", table, re.MULTILINE), ["tenant", "password"])
+        self.assertEqual(re.findall(r"(shared settings|http_source|plugin inspect loki_sink).*: (.*)\.", table),
+                         [("shared settings", "`tls.ca_file`"), ("http_source", "`username`"), ("plugin inspect loki_sink", "`load`")])
 
 
 if __name__ == "__main__":
