@@ -44,7 +44,7 @@ class TlsSettings(sluice.Settings):
 
 class DeltaSettings(sluice.Settings):
     url: str = sluice.setting("Folder of the tables, or one existing table, as s3://BUCKET/PREFIX or file:///PATH.", default="")
-    directory: Path | None = sluice.setting("A local path, instead of `url`.", default=None)
+    directory: Path | None = sluice.setting("A local path, instead of `url`. Use it in a cluster, the console and the API.", default=None)
     table: str = sluice.setting("Name of the one table in that folder. Empty gives each topic a table.", default="")
     s3: S3Settings = sluice.setting("Access to the bucket.")
     tls: TlsSettings = sluice.setting("TLS to the storage.")

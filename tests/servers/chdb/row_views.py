@@ -95,7 +95,7 @@ class RowViewTests:
         self.assertEqual((self.select("code, n", "old FINAL"), self.objects("new")), ([["DE ", 2]], [{"code": "DE ", "n": 2, "more": 3}]))
         self.assertEqual({name: kind for name, kind in self.engines().items() if "." not in name},
                          {"old": "table", "new": "view", VERSIONS + "new": "table"})
-        # The README's conversion.
+        # The conversion in the description of `row_views`.
         self.daemon.stop()
         self.server.query(f"RENAME TABLE {self.name}.old TO {self.name}.{VERSIONS}old; DROP VIEW {self.name}.`public.old`")
         self.daemon.start()

@@ -34,7 +34,7 @@ struct ServerSession {
 [[nodiscard]] std::uint64_t new_session_token();
 
 // Remembers a session whose connection is closed. Behind a stalled proxy, the server does not notice that, and the session keeps its locks
-// and its replication slot. The list belongs to the process, so it outlasts a reopened connector.
+// and its replication slot. The list belongs to the process, so it outlasts a reopened connector, but not a restarted daemon.
 void abandon(ServerSession session) noexcept;
 // Kills the owner's abandoned sessions. A busy one is left for a later call, so that it can finish a migration.
 void end_abandoned_sessions(const std::string& owner, const Query& query);

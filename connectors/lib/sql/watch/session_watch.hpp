@@ -22,6 +22,10 @@ inline constexpr const char* kStallHint = "The connector reconnects. If this rep
 // Tells a stalled connection from a long statement, which no timeout can do. While the client waits and no byte moves, a thread asks the
 // server about the session over a second connection. If the server waits too, or has ended the session, the thread shuts the socket down.
 //
+// It asks after each 15 s of silence, and acts after two such results in a row. A slow link can look stalled, so that number doubles if the
+// next connection also falls silent within five minutes. The watch misses a stall if the second connection is refused, if it reaches
+// another server or a restarted PostgreSQL, or if a proxy hides the session. The client then waits for its `timeout`.
+//
 // Until start() or disable(), silence alone is a stall, because the statements of a login are short.
 class SessionWatch {
  public:

@@ -20,6 +20,10 @@ namespace sluice::clickhouse_sink {
 //
 // After a failure the daemon submits the records again, in batches with other boundaries. ClickHouse deduplicates only an identical
 // block, so the writer repeats its own copy of the failed one first and then skips those records.
+//
+// From ClickHouse 22.2, a table stores a repeated INSERT once if it is replicated or has non_replicated_deduplication_window, as the sink's
+// tables without a key do. For larger parts, raise insert_rows, max_request_size and batching.max_unacked_records together, which costs
+// memory.
 class BlockWriter {
  public:
   BlockWriter(Server& server, Size max_request) : server_(server), max_request_(max_request) {}

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // JSON cannot carry bytes, so they travel as \x and hexadecimal digits, which the server converts.
+//
+// A DEFAULT expression therefore sees that text. A column that is computed from a binary one must be MATERIALIZED.
 #pragma once
 
 #include <string>

@@ -21,6 +21,12 @@ namespace sluice::clickhouse_sink {
 }
 
 // Stores each operation as a new version of its row, and reads the latest versions. One thread at a time.
+//
+// An owner's sorting key may have more than the primary key, such as (tenant, toDate(at), id). Each INSERT then looks up its rows first,
+// which can scan those columns. A column of PARTITION BY or TTL outside the sorting key costs a read for each delete.
+//
+// A table without a primary key is sorted by _row_id, and is scanned once for up to 100 updates or deletes. If its owner created it or
+// create_tables is off, a repeated snapshot shows each row twice until it ends.
 class MirrorRows {
  public:
   // Reports the tables in which an update has found no row to `owner`.

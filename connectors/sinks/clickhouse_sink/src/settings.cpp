@@ -16,7 +16,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.required("table", &Settings::table, {.min = 1, .max = 255}, "Name template of the table, without quotes or database.");
   b.optional("mode", &Settings::mode, Mode::kInsert, "Insert each record as a row, or apply it as a change event.");
   b.optional("id_column", &Settings::id_column, "", {.min = 0, .max = 255},
-             "String column that receives the record's position in the log, for deduplication.");
+             "String column that receives the record's position in the log, for deduplication. Your own table must be a ReplacingMergeTree "
+             "whose sorting key ends with it.");
   b.optional("ignore_unknown_fields", &Settings::ignore_unknown_fields, false,
              "Drop fields that have no column, instead of dead-lettering the record.");
   b.optional("truncate_decimals", &Settings::truncate_decimals, false,
@@ -35,11 +36,16 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
-  b.optional("native_types", &Settings::native_types, false,
-             "Give new tables native types, keep the original of a value that does not fit, and accept a longer sorting key.");
+  b.optional(
+      "native_types", &Settings::native_types, false,
+      "Give new tables native types, keep the original of a value that does not fit, and accept a longer sorting key. A table created "
+      "without this never gets them. It has String for nested values and for decimals without a precision, encoded text for bytes, UUID "
+      "for UUIDs, and Decimal(38, 18) for a widened integer. Its key is in column order, and all other columns are Nullable.");
   b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
   b.optional("row_views", &Settings::row_views, false,
-             "Give the name of a new mirror or keyed table to a view of its current rows, and store them in `_sluice_versions_NAME`.");
+             "Give the name of a new mirror or keyed table to a view of its current rows, and store them in `_sluice_versions_NAME`. A "
+             "table from before edition 3 needs FINAL. To convert it, stop the job, run `RENAME TABLE NAME TO _sluice_versions_NAME`, drop "
+             "the topic's view, and start the job. The view appears with the next change.");
   b.optional("unsigned_integers", &Settings::unsigned_integers, false,
              "Create `UInt64` instead of `Decimal(20, 0)` for MySQL's `BIGINT UNSIGNED`.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Maps the types of source columns to ClickHouse's. A stored type is the Type that stands for one of ClickHouse's.
+//
+// A decimal has at most 76 digits. A fraction or very large integer in plain JSON gets Decimal(76, 9), or Float64 if only that holds it.
+// Dates and times hold the years 1 to 9999, or 1900 to 2299 on older servers. With settings.input_format_read_datetime_number_as_raw_value
+// = "1", ClickHouse 26.8 reads a number in the column's unit.
+//
+// A map needs string keys, and nested values are Nullable. A null array, map or struct and an array with several dimensions are stored as
+// empty, and keep their originals. Outside the key, a NOT NULL column becomes Nullable at its first null.
 #pragma once
 
 #include <optional>

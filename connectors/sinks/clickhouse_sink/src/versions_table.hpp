@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // With `row_views`, a table that keeps old versions of its rows has a private name, and a view of the current rows has the table's own.
 // The server's tables, and not the setting, decide which layout an existing table has.
+//
+// A very long name is replaced by a hash in the name of its versions table.
 #pragma once
 
 #include <optional>

@@ -23,6 +23,8 @@ namespace sluice::elasticsearch_sink {
 JsonValue parse_response(const HttpResult& response, JsonDocument& document);
 
 // Sends requests to one node, and moves to the next when that one is unreachable. Every request must be safe to repeat.
+//
+// With failover_urls, the status 502, 503 or 504 also counts as an unreachable node.
 class Cluster {
  public:
   Cluster(const Settings& settings, const Context& context);

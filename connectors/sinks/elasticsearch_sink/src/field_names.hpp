@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The names that the server refuses at the top of a document.
+//
+// A reserved name gains an underscore, as in _id_. In a name that is no valid path, such as .a, each dot also becomes an underscore. With
+// mapping = "connect_schema", no field is renamed.
 #pragma once
 
 #include <optional>

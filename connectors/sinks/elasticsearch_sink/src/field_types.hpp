@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The mapping and the storage of each column type. `field` is the field's mapping on the server, and may be missing. No I/O.
+//
+// A boolean or date keeps its type. A decimal of up to 18 digits without a fraction is a long, and an inferred integer up to 2^53 is a
+// double. A UUID or time of day is a keyword, and the time has no trailing zeros in its fraction. Bytes are binary, with their base64 text
+// in NAME.keyword. A list has the mapping of its items, so `exists` does not find an empty one. NaN and a year outside 1 to 9999 do not
+// fit.
+//
+// In a query, a time without a fraction means that whole second. Sorting by a timestamp and by NAME.nanos gives the exact order.
 #pragma once
 
 #include <optional>

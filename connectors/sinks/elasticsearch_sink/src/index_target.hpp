@@ -19,6 +19,14 @@
 namespace sluice::elasticsearch_sink {
 
 // Mirrors each table into an index.
+//
+// A key of several columns gives an ID of JSON with sorted names and no trailing zeros, such as {"a":1.5,"b":7}. The index of a table
+// without a key is scanned once for up to 100 updates or deletes.
+//
+// A repeated snapshot fills CHECKPOINT_INDEX-reload-*, and then updates the index in place. If the sink may not create that index and
+// follow_migrations is off, it empties the table's index first. A renamed or dropped column rewrites the documents, and its old field stays
+// in the mapping. After a changed type, a new index INDEX-* with the same settings and aliases replaces the old one, and INDEX becomes its
+// alias. A renamed table gets a clone under the new name; if the sink writes through an alias, it renames only that.
 class IndexTarget final : public mirror::TableTarget {
  public:
   IndexTarget(const Settings& settings, const Context& context, bool only_reads = false)

@@ -1,6 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // Each member of a JSON column has the type of its first value. What fits therefore depends on the index, which a Storage cannot express.
 // So these functions work on decoded values, just before they enter the index and just after they leave it.
+//
+// A member is a double, boolean, keyword or object. Dots in its name form a path, and dynamic templates do not apply. An integer above 2^53
+// does not fit, nor does a member that is nested more than 18 levels deep, or whose name is repeated, has more than 255 bytes, or has
+// nothing before or after a dot. A new member does not fit once its column has a quarter of index.mapping.total_fields.limit (250 fields),
+// or the index has three quarters (750).
+//
+// The members of a flat_object or flattened field are compared as text, up to 32,000 bytes of path and value.
 #pragma once
 
 #include <span>

@@ -18,6 +18,8 @@ void normalize_plain_name(std::string& index);
 
 // Chooses between an index's name with {plain_name} and its `full` name, which has {topic} instead. The full name becomes an alias, and so
 // records which topic owns the index.
+//
+// The sink writes to the full name if that already exists, for a data stream, and outside a mirror if the plain name has other documents.
 class PlainNames {
  public:
   PlainNames(Cluster& cluster, Indexes& indexes) : cluster_(cluster), indexes_(indexes) {}

@@ -9,11 +9,18 @@ constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
      "Up to release 0.2: a primary key changed, and the event lacked the row's TOAST values."},
     {"elasticsearch.no_key", sluice::CodeKind::kInvalidInput, "`id` is the key, but rows have none, so each becomes a new document."},
-    {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput, "The record cannot be applied to the index. The message gives the reason."},
+    {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput,
+     "The record cannot be applied to the index. The message gives the reason. A tombstone is rejected in `data_stream` mode, and in "
+     "`insert` mode without `id`. A mirror ignores it."},
     {"elasticsearch.retry_order", sluice::CodeKind::kConflict,
-     "A retried dead letter may have replaced a newer document. Compare it with the source."},
+     "A retried dead letter may have replaced a newer document. Compare it with the source. The sink prevents that for the last 1,000 "
+     "rejected IDs of each partition."},
     {"elasticsearch.unavailable", sluice::CodeKind::kRetry,
-     "The index is overloaded, blocked, closed or misconfigured. No record is skipped."},
+     "The index is overloaded, blocked, closed or misconfigured. No record is skipped. A 429, a missing pipeline and rejected credentials "
+     "are retried too. The server creates a missing index only if action.auto_create_index allows it, and creates a plain index for a data "
+     "stream that has no template. A mirror needs an index for each table, or an alias of one index, with _source enabled and no custom "
+     "routing. Topics must differ in more than case. On Elastic Cloud Serverless, a mirror cannot follow a renamed table or a changed "
+     "type."},
     {"elasticsearch.unmapped", sluice::CodeKind::kRetry,
      "The user may not read the index, so the sink writes values without mapping their types."},
     {"elasticsearch.untracked", sluice::CodeKind::kRetry,

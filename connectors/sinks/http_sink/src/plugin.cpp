@@ -4,11 +4,18 @@
 constexpr sluice::Code kHttpSinkCodes[] = {
     {"http.failed", sluice::CodeKind::kRetry,
      "The body of a 2xx response reports a failure. It is retried, unless it matches `response.reject`."},
-    {"http.bad_payload", sluice::CodeKind::kInvalidInput, "The payload cannot be sent in this mode. The message gives the reason."},
-    {"http.item", sluice::CodeKind::kInvalidInput, "The back end rejected one record of a batch. The message gives its reason."},
+    {"http.bad_payload", sluice::CodeKind::kInvalidInput,
+     "The payload cannot be sent in this mode. The message gives the reason. Without `record_envelope`, a batch cannot carry a payload "
+     "that is not UTF-8, or JSON that is nested more than 256 levels deep. The format `text` cannot carry a payload of several lines."},
+    {"http.item", sluice::CodeKind::kInvalidInput,
+     "The back end rejected one record of a batch. The message gives its reason. The results in `items.list` are in request order, and "
+     "each counts like a response. One that has an error and no failing status dead-letters its record. A retry also resends the records "
+     "after the failed one, unless you raise `max_in_flight`."},
     {"http.no_payload", sluice::CodeKind::kInvalidInput, "A record without payload cannot be sent in this mode."},
     {"http.probe", sluice::CodeKind::kRetry,
-     "The connectivity check returned status 500. The sink sends records anyway, and its first write clears the condition."},
+     "The connectivity check returned status 500. The sink sends records anyway, and its first write clears the condition. The sink does "
+     "wait if the check ends without a response, with a redirect, or with the status 401 to 404, 407, 410, 421, 426 or 502 to 504. If "
+     "`url` has a placeholder, the check requests the directory before it, which need not exist."},
     {"http.unreadable_items", sluice::CodeKind::kRetry, "The per-item results in the response could not be parsed as configured."},
 };
 

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Encodes records as the body of a request.
+//
+// The Content-Type of an unchanged payload follows the record's format. An event in a batch loses its line breaks. A batch holds
+// consecutive records with the same URL, whose values are percent-encoded. If the URL has a placeholder, a record that gets 414 is
+// dead-lettered at once.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tables that get one row per record."""
+"""Tables that get one row per record.
+
+A change event has `before`, `after` and `source` as JSON text. After `unwrap_envelope`, an unchanged TOAST value is null, and is listed in
+`__absent`.
+"""
 import dataclasses
 import itertools
 import time

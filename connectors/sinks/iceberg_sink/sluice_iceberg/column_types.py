@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Chooses the Iceberg type of a new column. A `kind` is the name of a primitive type, or Iceberg's JSON for a nested one."""
+"""Chooses the Iceberg type of a new column. A `kind` is the name of a primitive type, or Iceberg's JSON for a nested one.
+
+An undeclared object or array is JSON text, but an owner's struct, list or map column is filled field by field. MySQL's BIGINT UNSIGNED is a
+decimal(20, 0), and a nanosecond time in a key is a string. In a mirror, a field that a transform adds becomes a column too. Times are not inferred
+there, or inside a struct.
+"""
 import functools
 import itertools
 from collections.abc import Collection, Iterable, Iterator

@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The template of the setting `table`."""
+"""The template of the setting `table`.
+
+In the value of a placeholder, every character but letters and digits becomes an underscore.
+"""
 import re
 from typing import Any
 

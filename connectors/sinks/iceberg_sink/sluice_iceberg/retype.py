@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Gives a column a type that Iceberg cannot evolve to, such as double for long. One commit replaces the column and every data file."""
+"""Gives a column a type that Iceberg cannot evolve to, such as double for long. One commit replaces the column and every data file.
+
+The column gets a new field id. A mirror takes a new snapshot instead. The sink widens a column by itself only if it has the comment "Type chosen by
+Sluice" and `columns` does not list it.
+"""
 import contextlib
 import copy
 

@@ -84,7 +84,10 @@ class Settings(sluice.Settings):
     keep_existing_rows: bool = setting("In a mirror, refuse a table whose target has rows that this sink has not written. "
                                        "Otherwise its first snapshot replaces them.", default=False)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
-    native_types: bool = setting("In new tables, never store a source's number or time column as text. An extra column keeps values that do not fit.",
+    native_types: bool = setting(
+        "In new tables, never store a source's number or time column as text. An extra column keeps values that do not fit. A table created "
+        "without this keeps no originals for declared types. It uses strings for nanosecond times, for decimals without a precision or above "
+        "38 digits, and for the arrays of a mirrored table without a key.",
                                  default=False)
     narrow_numbers: bool = setting("With `native_types`, in new tables: a decimal without a precision has 9 fraction digits instead of 18.", default=False)
     infer_types: bool = setting("For a field that the source does not describe: a string in ISO 8601 is a time, and a null creates no column.", default=False)

@@ -2,6 +2,8 @@
 """Gives an existing table the partitioning and properties of the settings, and reports each setting that the table contradicts.
 
 A table property records the settings that the table has had. One that is unchanged since then does not overrule the table's owner.
+
+A new partitioning applies only to new files, and a property that is removed from the setting stays in the table.
 """
 import contextlib
 import dataclasses

@@ -1,5 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Routes records to their tables, and decides when these commit."""
+"""Routes records to their tables, and decides when these commit.
+
+They commit at each flush, which includes a pause, a stop and a `batching.max_unacked_*` limit, and when `buffer_size` is reached. A mirror also
+commits after a table's snapshot and for `sluice mirror verify`. The counters commits_total, commit_conflicts_total and written_bytes_total show the
+cost.
+
+Rows that are appended to an unpartitioned table wait in TMPDIR if it has space, and the process then needs about 175 MiB. Other rows wait in memory,
+where a mirror counts at least 200 bytes for each.
+"""
 import contextlib
 import functools
 import threading

@@ -16,6 +16,12 @@
 namespace sluice::influxdb_sink {
 
 // Writes each record as one point whose series and time are the same on every attempt.
+//
+// Without time_field, a point's time is the millisecond at which the log stored the record, with the lower digits from the offset, and its
+// tag sluice_partition names the partition, as in plant/sensors/0. A retried dead letter gets the time and the tag of its place in the
+// dead-letter topic.
+//
+// An empty tag is left out. An object stays a field even if a dotted path such as host.name takes a tag from it.
 class InfluxdbSink : public Sink {
  public:
   using Config = Settings;

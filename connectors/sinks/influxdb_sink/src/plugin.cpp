@@ -2,7 +2,11 @@
 #include "influxdb_sink.hpp"
 
 constexpr sluice::Code kInfluxdbSinkCodes[] = {
-    {"influxdb.rejected", sluice::CodeKind::kInvalidInput, "The record cannot be written as a point, or InfluxDB dropped the point."},
+    {"influxdb.rejected", sluice::CodeKind::kInvalidInput,
+     "The record cannot be written as a point, or InfluxDB dropped the point. InfluxDB drops a point for a field type conflict or its "
+     "retention policy. The sink rejects a tombstone, a record without fields, a missing or invalid `time_field`, an integer beyond 2^53 "
+     "outside `integer_fields`, a measurement that starts with #, a field or tag named time, _field or _measurement, and a name or tag "
+     "value with a control character, or with a backslash at its end or before a comma, space, equals sign or quote."},
 };
 
 SLUICE_PLUGIN("influxdb_sink", SLUICE_SDK_VERSION, sluice::influxdb_sink::InfluxdbSink);

@@ -15,6 +15,11 @@
 namespace sluice::kafka {
 
 // Writes each batch to Kafka and waits until all in-sync replicas have it.
+//
+// The Kafka timestamp is the source's event time, or else the time when the log stored the record. Records without a key are spread over
+// the partitions. A record cannot choose a topic whose name starts with an underscore, which marks Kafka's internal topics. `sluice doctor`
+// can check only a topic without placeholders. librdkafka never frees a topic, so each worker reconnects after writing to 1,000 different
+// ones.
 class KafkaSink final : public Sink {
  public:
   using Config = SinkSettings;

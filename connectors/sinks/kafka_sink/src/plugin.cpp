@@ -6,7 +6,8 @@
 
 constexpr sluice::Code kKafkaSinkCodes[] = {
     {"kafka.record_rejected", sluice::CodeKind::kInvalidInput,
-     "Kafka rejected a record because of its size, its timestamp or a missing key."},
+     "Kafka rejected a record because of its size, its timestamp or a missing key. A retried dead letter is routed by the topic and "
+     "partition that it first came from."},
 };
 
 SLUICE_PLUGIN("kafka_sink", SLUICE_SDK_VERSION, sluice::kafka::KafkaSink);

@@ -29,7 +29,8 @@ constexpr auto kDocumentErrors = std::to_array<std::string_view>(
     {"invalid_document_", "missing_document_id", "invalid_vector", "document_fields_limit_reached", "max_fields_limit_exceeded"});
 
 constexpr Code kCodes[] = {
-    {"meilisearch.rejected", CodeKind::kInvalidInput, "Meilisearch cannot index the document. The message gives its reason."},
+    {"meilisearch.rejected", CodeKind::kInvalidInput,
+     "Meilisearch cannot index the document. The message gives its reason. An ID may have only letters, digits, - and _."},
     {"meilisearch.task", CodeKind::kRetry,
      "An indexing task failed or was cancelled, through no fault of a document. The sink sends them again."},
 };

@@ -24,6 +24,9 @@ struct SinkSettings : ClientSettings {
 };
 
 // Publishes with QoS 1. A record is delivered once its PUBACK reports success.
+//
+// An offset is committed after the PUBACK. A record is rejected if its key, header or field would give the topic a +, a # or a leading $.
+// With MQTT 5, so is a record with a header that is not printable UTF-8.
 class MqttSink final : public PipelinedSink {
  public:
   using Config = SinkSettings;

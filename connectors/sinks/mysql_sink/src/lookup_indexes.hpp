@@ -11,6 +11,9 @@
 namespace sluice::mysql_sink {
 
 // Adds the indexes without which each cascade, and each change of a table without a key, would scan the target table.
+//
+// The indexes are named sluice_index_*. A cascade through a text key in mixed case may still scan the table. One through a column that has
+// a _sluice_original_NAME costs a snapshot.
 class LookupIndexes {
  public:
   LookupIndexes(Connection& sql, DdlConnection& ddl, const Context& context) : sql_(sql), ddl_(ddl), context_(context) {}

@@ -18,6 +18,9 @@ namespace sluice::mysql_sink {
 using sql::TargetName;
 
 // MySQL's side of mirroring. In `cdc` mode the constructor also prepares the session for it.
+//
+// A table in the `database` of a MySQL source keeps its name, and any other database becomes a prefix. A repeated snapshot empties the
+// table first if the old rows violate a new key, or the new type of an indexed column.
 class MirrorTables final : public sql::MirrorTarget {
  public:
   MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer);

@@ -9,6 +9,7 @@
 
 namespace sluice::mysql_sink {
 
+// Without create_tables, the user needs no ALTER, and outside a mirror it needs CREATE only until the offsets table exists.
 class MysqlSink final : public sql::SqlSink {
  public:
   using Config = Settings;

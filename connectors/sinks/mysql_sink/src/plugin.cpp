@@ -13,7 +13,8 @@ constexpr sluice::Code kMysqlSinkCodes[] = {
     {"mysql.durability", sluice::CodeKind::kInvalidInput,
      "A server crash can lose committed rows. Set innodb_flush_log_at_trx_commit = 1."},
     {"mysql.offsets", sluice::CodeKind::kGiveUp,
-     "The database lost committed rows or offsets. Seek back to its offset and restart the connector."},
+     "The database lost committed rows or offsets. Seek back to its offset and restart the connector. To replay records after a seek, also "
+     "delete the paused connector's rows from `offsets_table`."},
     {"mysql.triggers", sluice::CodeKind::kRetry, "A trigger on a mirrored table can change its rows. Drop the trigger at the target."},
 };
 

@@ -20,6 +20,12 @@ namespace sluice::mysql_sink {
 [[nodiscard]] bool is_document_id(const sql::TrackedColumn& column);
 
 // Writes the column plan for an existing table as the clauses of one ALTER TABLE. The constructor runs no statement.
+//
+// When a column's type changes at the source, the target column keeps its other attributes, and a type that the owner chose stays. A column
+// that leaves the primary key loses NOT NULL and AUTO_INCREMENT. When the source drops NOT NULL, the owner must drop it at the target too.
+//
+// A name that the server does not accept, such as one above 64 characters, is shortened and ends with a checksum. A name that InnoDB
+// reserves, such as DB_ROW_ID, gains an underscore, except for a MySQL source's FTS_DOC_ID.
 class SchemaPlan {
  public:
   struct Options {

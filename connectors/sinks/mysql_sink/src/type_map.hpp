@@ -1,5 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The type map of README.md.
+// Chooses the column for each type. README.md has the usual ones.
+//
+// FLOAT and DOUBLE hold no NaN or infinity, and store -0 as 0. A DECIMAL has at most 65 digits and 30 places, and no NaN; 38 digits, as
+// from a CSV file, give DECIMAL(65,S). Dates hold the years 1 to 9999. JSON holds numbers of 65 digits in MySQL, and 31 levels in MariaDB,
+// and an array's subscripts must start at 1. A mirror's uuid, varchar(n) and char(n) are VARCHAR, or LONGTEXT above 255 characters or in
+// too wide a row. The collation of text also tells trailing spaces apart.
+//
+// Without native_types, nanosecond times, oversized decimals, enums and intervals are stored as text. Outside a mirror, so are a database's
+// arrays, and binary values are base64.
 #pragma once
 
 #include <cstdint>

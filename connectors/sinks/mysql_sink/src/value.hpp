@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// A numeric column also takes a numeric string or a boolean, and a text column takes any value as JSON.
 #pragma once
 
 #include <string>

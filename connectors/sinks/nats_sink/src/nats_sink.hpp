@@ -25,6 +25,9 @@ struct SinkSettings : ClientSettings {
 };
 
 // Publishes to JetStream with a stable message ID. A record is delivered once a stream acknowledges it.
+//
+// The header Nats-Msg-Id holds the connector's name and the record's cluster, topic, partition and offset. A record's own headers that
+// start with Nats- are dropped, because the server executes them.
 class NatsSink final : public PipelinedSink {
  public:
   using Config = SinkSettings;

@@ -13,6 +13,9 @@ namespace sluice::postgres {
 
 // Writes the rows of one block. Cells that need no conversion go straight into COPY. Any other row becomes a change for the ChangeWriter,
 // which continues the same COPY.
+//
+// CSV files and database snapshots take this path. A transform, payload_column, follow_description, upserts, updates and a `table` that
+// depends on the record turn it off.
 class BlockWriter {
  public:
   struct Options {

@@ -10,6 +10,9 @@
 namespace sluice::postgres {
 
 // Applies one bulk change as one statement.
+//
+// The foreign keys of MySQL's cascades get indexes named sluice_index_*, to avoid scans. A cascade that could match other rows at the
+// target, as in a citext column, costs a snapshot.
 class BulkWriter final : private sql::BulkDialect {
  public:
   // `staging` names the changed table's staging table, or is empty.

@@ -11,6 +11,10 @@
 namespace sluice::postgres {
 
 // Carries out Target::defer_key and Target::restore_key. Table names are quoted. The functions run in a transaction on an idle connection.
+//
+// A new table gets its primary key after its snapshot, unless it has a trigger, is published or temp_file_limit is set. That build has no
+// time limit, and blocks the table's readers and the worker's other tables. A reader's open transaction holds the table, or makes a one-off
+// job wait.
 class DeferredKeys {
  public:
   DeferredKeys(Connection& sql, const Context& context) : sql_(sql), context_(context) {}

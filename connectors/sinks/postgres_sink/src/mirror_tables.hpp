@@ -18,6 +18,10 @@ namespace sluice::postgres {
 using sql::TargetName;
 
 // PostgreSQL's side of mirroring.
+//
+// A table is held after a wait of 10 seconds for a lock, or of 2 seconds to alter or truncate it. A row security policy that applies to the
+// user also holds it. A staging table that becomes the owner's table gets back the default privileges, which the sink revokes on its own
+// tables.
 class MirrorTables final : public sql::MirrorTarget {
  public:
   MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer);

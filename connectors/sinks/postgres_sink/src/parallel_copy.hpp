@@ -16,6 +16,9 @@ namespace sluice::postgres {
 
 // Spreads the COPY of a large table over the session's connection and up to `jobs` - 1 others. The others commit before the session does,
 // so a failure can repeat their rows. DeferredKeys removes those repeats. See ADR 104.
+//
+// A table counts as large above 8 MiB. Fewer connections are used if the server refuses one, and at most one for every two cores if the
+// server is on the same machine.
 class ParallelCopy {
  public:
   ParallelCopy(Connection& sql, const SinkConfig& config, const Context& context) : sql_(sql), config_(config), context_(context) {}

@@ -12,6 +12,9 @@ namespace sluice::postgres {
 // Finds the rows of tables without a key. A locator is a temporary table with the hash and position of each row of one table. It is filled
 // once scans have cost about as much as filling it, and is not kept current: a statement checks the row at a position, and scans the table
 // if no entry is right. The target table needs no index and no change.
+//
+// A locator needs the privilege TEMPORARY, and about 90 bytes of disk per row. Without that privilege, or with Debezium's events, each
+// update or delete scans the table.
 class RowLocators {
  public:
   struct Locator {

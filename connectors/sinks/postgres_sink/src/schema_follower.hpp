@@ -14,6 +14,11 @@
 namespace sluice::postgres {
 
 // Carries out MirrorTarget::follow for one table. Columns are tracked by attnum on both sides.
+//
+// A column or a MySQL table whose name differs only in case is found too. A column that is renamed at the target keeps receiving its
+// values, so the owner can migrate the target first. Indexes, views and grants survive a repeated snapshot and a change of a column's type.
+// A column that would round the source's values is widened. If the existing rows do not fit a new type or primary key, the table is
+// emptied, and a snapshot fills it again.
 class SchemaFollower {
  public:
   // `expect_reads` runs when the creation of an ordinary table, or of its primary key, has been queued.

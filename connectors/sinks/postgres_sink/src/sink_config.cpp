@@ -28,7 +28,9 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
   b.optional("keep_types", &SinkConfig::keep_types, false,
-             "In a mirror, give a new column the source's collation, and install its type's extension if PostgreSQL trusts it.");
+             "In a mirror, give a new column the source's collation, and install its type's extension if PostgreSQL trusts it. The target "
+             "must have the collation, which must be deterministic. Installing an extension, such as citext or hstore, needs CREATE on the "
+             "database. The log names each type or collation that a column lacks.");
   b.optional<std::int64_t>(
       "jobs", &SinkConfig::jobs, 1, {1, 16},
       "In `cdc` mode, the most connections that fill a large new table. After a failure, it can show rows twice until its snapshot ends.");

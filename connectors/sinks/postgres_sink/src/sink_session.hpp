@@ -27,6 +27,7 @@ inline constexpr std::string_view kOffsetColumns = R"(
 
 [[nodiscard]] sql::Session::Rows texts_of(const Rows& result);
 
+// Transactions commit with synchronous_commit on.
 class SinkSession final : public sql::Session, private sql::TableEditor {
  public:
   SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine);

@@ -48,6 +48,10 @@ void enqueue_ddl(Connection& sql, const std::string& statement);
 [[nodiscard]] sql::PlanRules plan_rules(const SinkConfig& config);
 
 // The definition of one target table, and the DDL that carries out a sql::TablePlan.
+//
+// A name above 63 bytes becomes its first 54 bytes and a checksum. A mirror cuts it as PostgreSQL does, and a sink without create_tables
+// also finds a column under that cut name. A PostgreSQL source's types are copied, and a domain that the target lacks becomes its base
+// type. Without native_types, nanosecond times are stored as text, and binary values as base64.
 class TargetTable final : public sql::PlannedTable {
  public:
   // An empty schema means the current one. The table need not exist.

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Converts values before SQLite sees them, so that a column's affinity changes none.
+//
+// Dates hold the years 1 to 9999. An INTEGER column that the sink created becomes NUMERIC when a fraction arrives, which rewrites the
+// table. In an owner's timestamp column, the sink copies the format of the first value in the first 1000 rows, but always writes UTC.
+// Without infer_types, an undeclared field gets a column without a type.
 #pragma once
 
 #include "connectors/lib/sqlite/database.hpp"

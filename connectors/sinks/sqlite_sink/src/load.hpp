@@ -9,6 +9,8 @@
 namespace sluice::sqlite {
 
 // One load of `sluice copy`. Its state is the number of its rows, or the mark that it is published.
+//
+// `sluice copy` uses this sink for a destination that is a SQLite file, or that ends in .db, .sqlite or .sqlite3 and is not a directory.
 class Load final : public sql::LoadSteps {
  public:
   // The first two arguments outlive this object.

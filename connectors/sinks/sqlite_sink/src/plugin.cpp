@@ -76,7 +76,9 @@ class SqliteSink final : public Sink {
 };
 
 constexpr Code kSinkCodes[] = {{"sqlite.rejected", CodeKind::kInvalidInput,
-                                "A row violates a constraint, or a column's type cannot hold its value. Correct the row."}};
+                                "A row violates a constraint, or a column's type cannot hold its value. Correct the row. That also holds "
+                                "for a constraint with ON CONFLICT IGNORE or REPLACE. A new violation of a foreign key fails a whole load, "
+                                "even with --bad-rows. For a table that other rows refer to, use --upsert, because --replace fails."}};
 
 }  // namespace sluice::sqlite
 

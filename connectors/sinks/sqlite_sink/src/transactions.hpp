@@ -9,6 +9,9 @@
 namespace sluice::sqlite {
 
 // SQLite's steps of the transaction loop, for the modes `insert` and `upsert`. The offsets and the notes are in sluice_state.
+//
+// An existing database keeps its journal mode, and a one-off job creates its file with a rollback journal. The sink waits 30 seconds for a
+// lock. A daemon then retries, but `sluice copy` gives up if the lock persists. A load with --bad-rows holds its lock until it ends.
 class Transactions final : public sql::TransactionLoop, private sql::OrderStore {
  public:
   // The arguments outlive this object.

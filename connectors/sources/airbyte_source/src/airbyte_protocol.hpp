@@ -22,6 +22,7 @@ struct Settings : taps::TapSettings {
   void validate() const { check(); }
 };
 
+// A stream's topic is namespace.name, or its name without a namespace. emitted_at is a record's event time.
 class AirbyteProtocol final : public taps::Protocol {
  public:
   explicit AirbyteProtocol(const Settings& settings) : settings_(settings) {}

@@ -19,7 +19,8 @@ constexpr sluice::Code kAirbyteSourceCodes[] = {
     {"airbyte.values_changed", sluice::CodeKind::kInvalidInput,
      "The Airbyte source nulled or truncated values. The header airbyte.changes marks the records."},
     {"tap.stream_incomplete", sluice::CodeKind::kRetry,
-     "An Airbyte source did not finish a selected stream. The run is repeated from the stored state."},
+     "An Airbyte source did not finish a selected stream. The run is repeated from the stored state. That, or an error message, fails the "
+     "run even with exit code 0. An interrupted full_refresh resumes too, but starts over for a table without a key."},
 };
 
 SLUICE_PLUGIN("airbyte_source", SLUICE_SDK_VERSION, sluice::airbyte::AirbyteSource);

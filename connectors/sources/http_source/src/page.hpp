@@ -17,6 +17,9 @@
 namespace sluice::http_source {
 
 // The records of one response.
+//
+// Each element of an array is a record, with its numbers exact. Any other JSON value is one record, except that null gives none. An element
+// that is invalid JSON, or a line that is not a JSON object, is emitted unchanged. It has no key and does not move the cursor.
 class Response {
  public:
   explicit Response(const Settings& settings) : settings_(settings) {}

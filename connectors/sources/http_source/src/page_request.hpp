@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Builds the request for a position, and finds the position of the next page. No I/O.
+//
+// With a cursor, the source advances the filter instead of the page number, unless a whole page has one value. Without paging, it does not
+// wait while the cursor moves. With numbered pages or a token in the body, a change of paging.type or paging.parameter starts over. In the
+// body, page numbers and offsets are JSON numbers by default, and tokens and cursors are strings.
+//
+// When the same page is requested twice in a row, the emitted records are skipped if the page still starts with them. The request has the
+// page's ETag in If-None-Match, except with POST or link paging.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// The stored URL is masked in user:password@, in query values of at least eight characters, and in path segments of at least 16 characters,
+// or eight including a digit.
 #pragma once
 
 #include <cstdint>

@@ -64,7 +64,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("body", &Settings::body, "", {.min = 0, .max = 65'536},
              "Body of a POST. It is sent as JSON unless `headers` has a Content-Type.");
   b.optional("parameters_in", &Settings::parameters_in, ParameterPlace::kQuery,
-             "Where the paging and cursor parameters go. In the body, their names are dotted paths into a JSON object.");
+             "Where the paging and cursor parameters go. In the body, their names are dotted paths into a JSON object. A value that `body` "
+             "already has there decides between string and number.");
   b.optional("poll_interval", &Settings::poll_interval, std::chrono::minutes(1), {Duration{10}, std::chrono::days(7)},
              "Delay after the last page.");
   b.optional("format", &Settings::format, BodyFormat::kJson, "One JSON document per response, or one record per line (NDJSON or text).");
@@ -74,7 +75,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional<Size>("max_response_size", &Settings::max_response_size, 16 * kMiB, {kKiB, 256 * kMiB},
                    "Maximum response body after decompression.");
   b.optional("new_url_starts_over", &Settings::new_url_starts_over, true,
-             "Discard the position after any edit of `url`, even of a key in it.");
+             "Discard the position after any edit of `url`, even of a key in it. Otherwise a cursor, token or offset survives the edit, "
+             "whereas links and page numbers return to the first page.");
   b.section("paging", &Settings::paging, "Pagination.");
   b.section("cursor", &Settings::cursor, "Incremental polling.");
   bind_request_limit(b);

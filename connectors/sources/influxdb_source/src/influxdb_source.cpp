@@ -24,7 +24,10 @@ namespace {
 
 constexpr Code kCodes[] = {
     {"influxdb.query_failed", CodeKind::kRetry, "InfluxDB reported an error or a partial result. The source keeps its position."},
-    {"influxdb.backfill", CodeKind::kConflict, "Points were written too late to be read, or the check for them failed."},
+    {"influxdb.backfill", CodeKind::kConflict,
+     "Points were written too late to be read, or the check for them failed. To read them, set `since` to their start and run `sluice "
+     "state reset`. The check counts the older values at each start, and then for 1% of the time. Each poll also counts the values within "
+     "`lookback`; lower it if that loads the server."},
     {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet."}};
 
 struct Settings : HttpApiSettings {

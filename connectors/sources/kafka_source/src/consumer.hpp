@@ -25,6 +25,10 @@ namespace sluice::kafka {
 
 // Reads the selected partitions from their `fetched` offsets: all of them, or those that the consumer group assigns. Destroy it after an
 // exception; a new consumer continues where this one stopped. [worker]
+//
+// Eager and cooperative-sticky assignment both work. Offsets are committed to the group every second, at a rebalance, and at a stop or
+// pause, so a consumer that takes over may repeat the records since then. A stored or committed offset overrides start_from and start_time.
+// A start_time in the future starts at the end of each partition.
 class Consumer {
  public:
   // Connects and verifies the cluster id. Reading starts with the first fetch.

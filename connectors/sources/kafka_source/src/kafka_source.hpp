@@ -15,6 +15,13 @@
 namespace sluice::kafka {
 
 // Emits Kafka records with their offsets as the state, and keeps each record until the log acknowledges it.
+//
+// A one-off job ends when each partition has reached its end. The gauge lag_records is a difference of offsets as of the last
+// refresh_interval, and keeps its value while the source is paused, blocked or disconnected. A record with a header name that is empty or
+// over 1 KiB is dead-lettered.
+//
+// With route_by_topic and partitioning = "preserve", a source that does not create copies takes the Kafka partition number modulo the
+// partition count of its first configured topic. If an existing topic lacks the resulting partition, the connector stops.
 class KafkaSource final : public Source {
  public:
   using Config = SourceSettings;

@@ -27,6 +27,9 @@ struct SourceSettings : ClientSettings, GapSettings {
 
 // Subscribes with QoS 1 in a persistent session. The state lists the session's filters, so that a filter removed from the settings can be
 // unsubscribed. Only one batch is in flight, because the client can only acknowledge all received messages at once.
+//
+// A message is acknowledged only after the log has it. A write to the log that outlasts the keepalive of 60 seconds can therefore deliver
+// it twice.
 class MqttSource final : public QueueSource {
  public:
   using Config = SourceSettings;

@@ -6,7 +6,9 @@
 
 constexpr sluice::Code kMqttSourceCodes[] = {
     {"mqtt.queue_overflow", sluice::CodeKind::kInvalidInput,
-     "The broker may have dropped messages from a full queue. Raise its limit, then run `sluice connector acknowledge`."},
+     "The broker may have dropped messages from a full queue. Raise its limit, then run `sluice connector acknowledge`. MQTT does not "
+     "report a drop, so the source infers it from a backlog of `broker_queue_size` messages after a reconnect, or from a jump in the "
+     "packet IDs. Live traffic above 300 messages per second can cause a false warning."},
     {"mqtt.session_lost", sluice::CodeKind::kInvalidInput,
      "The broker lost the session and its queue. Check its persistence and `session_expiry`."},
 };

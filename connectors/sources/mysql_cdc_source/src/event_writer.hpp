@@ -31,6 +31,14 @@ struct Stamp {
 [[nodiscard]] std::string source_names(const Context& context, const Selection& selection, const TableName& name);
 
 // Gives the emitter what only MySQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
+//
+// commit_lsn is an increasing number, not a position in the binary log. The record key is the primary key, or else the first unique index
+// on NOT NULL columns.
+//
+// A BIT is a string such as "0101", a geometry is its SRID and WKB, and MariaDB's JSON, UUID, INET4 and INET6 are text. postgres_sink
+// creates real, double precision, bit, date, uuid and inet for the matching types, and varchar or text for text, ENUM and SET. It holds a
+// table that has a date such as 2024-00-00. mysql_sink keeps the source's type, but stores text as VARCHAR or LONGTEXT in utf8mb4, and
+// binary values above 32 bytes as LONGBLOB or GEOMETRY, or as VARBINARY in a key. In MySQL, it stores MariaDB's own types as text.
 class EventWriter {
  public:
   explicit EventWriter(const CaptureParts& parts);

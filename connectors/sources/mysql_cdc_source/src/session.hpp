@@ -8,6 +8,9 @@
 namespace sluice::mysql_cdc {
 
 // One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.
+//
+// A one-off job ends once it has caught up and has read again the tables that cascades left out of date. It exits with 1 if a further
+// cascade outdates one of them. The source writes nothing to the server.
 class Session {
  public:
   // Throws unless the server can continue the capture. It changes nothing.

@@ -37,7 +37,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("generation", &Settings::generation, 1, {1, 1'000'000},
              "Changing it discards the stored position and reads every table again.");
   b.optional("global_read_lock", &Settings::global_read_lock, false,
-             "Lock the whole server briefly to read a busy table without a key, if the user has RELOAD but not LOCK TABLES.");
+             "Lock the whole server briefly to read a busy table without a key, if the user has RELOAD but not LOCK TABLES. Another "
+             "session's long query can then leave its own tables blocked until it ends.");
   bind_capture(b);
   bind_query(b);
   bind_transport(b);

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// Table definitions are stored with the position, up to a total of 640 KiB, which is about 800 tables of 20 columns. A table beyond that
+// can need a snapshot for a migration that happens while the connector is stopped.
 #pragma once
 
 #include <functional>

@@ -10,6 +10,9 @@ namespace sluice::mysql_cdc {
 //
 // A stream by file position starts with the last complete transaction, which is skipped.
 // The server logs an XA transaction's rows when it is prepared. They are skipped there, and read again at its commit.
+//
+// Each XA COMMIT opens another connection. Every table is read again if the transaction was prepared before the first start or a failover.
+// MySQL sends a compressed transaction as one event, which must fit in memory twice.
 class TransactionReader {
  public:
   TransactionReader(const CaptureParts& parts, TableTracker& tracker, RowReader& rows, EventWriter& events)

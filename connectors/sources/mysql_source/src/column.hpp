@@ -12,6 +12,10 @@
 namespace sluice::mysql_source {
 
 // A column of a result, and the conversion of its values.
+//
+// Values are written as for PostgreSQL, and the header postgres.columns lists their types. Integers, BIT, YEAR, FLOAT and DOUBLE are
+// numbers, but BIGINT UNSIGNED and BIT(64) are strings. DATETIME and TIMESTAMP are ISO 8601, the latter in UTC. Binary strings and
+// geometries are \x00ff. Any other value, including DECIMAL and JSON, is a string with the server's text.
 class Column {
  public:
   explicit Column(const MYSQL_FIELD& field);

@@ -28,6 +28,10 @@ struct SourceSettings : ClientSettings, GapSettings {
 };
 
 // Reads a JetStream stream through a durable pull consumer with explicit acknowledgements.
+//
+// An existing consumer must also have no max_deliver, no headers_only, and the same filter as `subject`. After it connects, the source
+// waits up to 30 s for JetStream to redeliver unacknowledged messages before newer ones. A one-off job ends once the consumer has no
+// undelivered or unacknowledged message.
 class NatsSource final : public QueueSource {
  public:
   using Config = SourceSettings;

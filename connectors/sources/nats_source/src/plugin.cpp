@@ -6,7 +6,8 @@
 
 constexpr sluice::Code kNatsSourceCodes[] = {
     {"nats.messages_removed", sluice::CodeKind::kInvalidInput,
-     "Messages left the JetStream stream unread. Raise its limits, then run `sluice connector acknowledge`."},
+     "Messages left the JetStream stream unread. Raise its limits, then run `sluice connector acknowledge`. With a `subject` filter, this "
+     "can be a false alarm, because JetStream does not tell whether the messages matched."},
 };
 
 SLUICE_PLUGIN("nats_source", SLUICE_SDK_VERSION, sluice::nats::NatsSource);

@@ -18,6 +18,15 @@ using Defaults = std::map<std::int64_t, std::optional<std::string>>;
 // The WAL does not show where these migrations happened. A default is therefore sent before the first change that has its column, and a
 // removal before the first change of another partition within its bounds. Without such a change, both are sent when the stream reaches the
 // observation that shows them.
+//
+// A constant or stable default, such as true or now(), still needs a snapshot if the value exceeds 4 kB, the table is rewritten before the
+// source reaches the migration, or its snapshot is running. It also does if the table's next change updates a primary key and is not the
+// first of its transaction.
+//
+// A removed RANGE or LIST partition needs a partition key of one captured column at each level: an integer, date or timestamp, or for a
+// list also text, varchar, uuid or boolean. It still needs a snapshot if it is a default partition, the table's default partition is itself
+// partitioned, or another partition takes over its values ambiguously. It also does if it lived for less than one idle_interval, if the
+// table has no key and its snapshot is running, and before PostgreSQL 15 if it changed within the last idle_interval.
 class BulkChanges {
  public:
   BulkChanges(const CdcConfig& config, Connection& sql, CdcState& state, EventWriter& events)

@@ -20,7 +20,7 @@ struct ActionSubject {
   const CaptureStatus& status;
 };
 
-// Runs one of the source's instance actions, which README.md describes. Throws RecordError for bad arguments.
+// Runs one of the source's instance actions, which `sluice explain postgres.action` describes. Throws RecordError for bad arguments.
 [[nodiscard]] std::string run_action(const ActionRequest& request, const ActionSubject& capture);
 
 }  // namespace sluice::postgres

@@ -36,6 +36,9 @@ struct SlotConnection {
 };
 
 // One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.
+//
+// A one-off job completes its snapshots, notes the server's current LSN, and finishes once it has stored all changes up to there. The next
+// run continues from that point, and the slot retains WAL between runs.
 class CaptureSession {
  public:
   // Sets up the publication and the slot, and queues a checkpoint. The log must have that before `fill` is called.

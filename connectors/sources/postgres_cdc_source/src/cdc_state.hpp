@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// The state takes about 200 bytes for each table, and is limited to 1 MiB. A mirror also stores the bounds of about 6500 partitions. A
+// table whose bounds do not fit is read again when it loses a partition.
 #pragma once
 
 #include <compare>

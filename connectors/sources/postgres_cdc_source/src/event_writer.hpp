@@ -45,6 +45,11 @@ void add_generated_columns(const TableDefinition& table, TableLayout& layout);
 [[nodiscard]] std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table);
 
 // Gives the emitter what only PostgreSQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
+//
+// The record key has the columns of the replica identity index or primary key. Both ts_ms fields hold the time of the commit, or of the
+// snapshot. An update that changes the key is a delete and a tombstone for the old key, and then an insert. The top-level array `unchanged`
+// names the TOAST columns that an update omits. A marker follows a migration and the end of a snapshot; outside a mirror, only the end of a
+// repeated one.
 class EventWriter {
  public:
   EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox, Connection& catalog);

@@ -9,6 +9,8 @@
 namespace sluice::postgres {
 
 // The replication slot, and the history of the server that has it.
+//
+// In a Sluice cluster, a frozen or unreachable node holds the slot until wal_sender_timeout (60 s by default) expires.
 class Slot {
  public:
   // Throws if the server cannot decode its WAL for this user.

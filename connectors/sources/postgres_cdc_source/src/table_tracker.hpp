@@ -40,6 +40,9 @@ struct RowMapping {
 //
 // The catalog shows a table's present definition, and the stream may be far behind. An observation of the catalog therefore takes effect
 // when the stream reaches the LSN at which it was made.
+//
+// VACUUM FULL costs a snapshot of a partitioned table, and of one that is published through FOR ALL TABLES or FOR TABLES IN SCHEMA, unless
+// the source stays connected meanwhile, which usually avoids it.
 class TableTracker {
  public:
   TableTracker(const CdcConfig& config, const Context& context, Connection& sql, Catalog& catalog, CdcState& state, EventWriter& events)

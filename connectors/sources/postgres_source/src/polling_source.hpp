@@ -6,6 +6,8 @@
 
 namespace sluice::postgres {
 
+// All of `tables` have the same cursor columns, and a table keeps its cursor while it stays listed. With topic_per_table, sales.orders goes
+// to the topic sales_orders. With read_all, a restart repeats the current pass.
 class PollingSource final : public sql::Poller {
  public:
   using Config = PollingConfig;

@@ -33,6 +33,10 @@ struct SourceSettings : ClientSettings, GapSettings {
 };
 
 // Reads a Redis stream in a consumer group: first this consumer's pending entries, then new ones.
+//
+// XACK follows only after the log has the entry, so a crash can repeat up to two batches. A record's timestamp comes from the entry ID. A
+// value that is not UTF-8 becomes {"base64":"..."}, and such a field name becomes "base64:...". In an entry that has payload_field, the
+// other fields, except key_field, become headers. The tombstones of redis_sink are read back as tombstones.
 class RedisSource final : public QueueSource {
  public:
   using Config = SourceSettings;

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads a tap's catalog, and writes the selection back into it.
+//
+// If any selected stream is INCREMENTAL or LOG_BASED, the first matching rule decides what happens to the rows of a FULL_TABLE stream that
+// a run did not send. They stay if the stream is not in the catalog, or has an incremental parent there. They are deleted if it is a
+// database table, whose entry has schema-name, database-name or is-view. They stay if it has no forced-replication-method, and the tap
+// saves its positions outside the usual `bookmarks` object. They are deleted if it is FULL_TABLE in sync_modes, or the catalog names the
+// parent of any stream (parent-tap-stream-id). Otherwise they stay, and the status may warn with tap.deletes_not_copied. Where a listed
+// stream's rows stay, ACTIVATE_VERSION is ignored too.
 #pragma once
 
 #include <map>

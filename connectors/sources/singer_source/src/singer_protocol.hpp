@@ -15,6 +15,10 @@ namespace sluice::singer {
 
 // The stored state is {"singer": the latest STATE value, "streams": {NAME: {"version": text, "replaced": boolean}},
 // "methods": {ID: text}}.
+//
+// Settings name a stream by its tap_stream_id or `stream`, and the topic is named after the `stream` of its RECORD messages. key_properties
+// selects the record's key, time_extracted is its event time, and `version` its header singer.version. Records are not validated against
+// the schema. METRIC and LOG messages are logged.
 class SingerProtocol final : public taps::Protocol {
  public:
   explicit SingerProtocol(const Settings& settings) : settings_(settings) {}

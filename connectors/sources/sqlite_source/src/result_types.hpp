@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// A column that is declared as a boolean, a time or JSON keeps that type only if all its values are valid for it. In any other column,
+// integers give int64, reals give double, and blobs give binary. A single text value, even '007', makes the column a string. So does a mix
+// of types, unless all values are numbers that a double holds exactly.
 #pragma once
 
 #include "connectors/lib/sqlite/database.hpp"

@@ -9,6 +9,8 @@
 namespace sluice::syslog_source {
 
 // Receives messages over UDP, TCP and TLS on its own thread until it is destroyed. The constructor throws ConnectorError.
+//
+// A UDP datagram is one message, even if it has several lines. rsyslog notices a closed connection, and reconnects before it writes.
 class Listener {
  public:
   Listener(const Settings& settings, const Context& context, Inbox& inbox, GapReport& gaps);

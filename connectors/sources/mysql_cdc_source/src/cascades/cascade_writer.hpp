@@ -7,6 +7,20 @@
 namespace sluice::mysql_cdc {
 
 // Sends the cascades of a logged row as bulk changes. A table whose change cannot be sent exactly is left to the setting `cascades`.
+//
+// A change cannot be sent exactly in these cases:
+//
+// The cascade passes through an intermediate table without whole_transactions, or through one that is not captured, is held, or is in a
+// snapshot or an unfinished swap. The parent is not captured and has an unread migration, without binlog_row_metadata = FULL. A column of
+// the foreign key is excluded, or the parent is excluded and its key is not an integer.
+//
+// A text key has a trailing space. Without a _bin collation, the same goes for a character outside printable ASCII, and for the collation
+// of one language. The table has had no snapshot since it got a text key or mirror_protocol = 3. The key is a floating-point number, or an
+// update would change a generated column or copy between CHAR and VARCHAR.
+//
+// Deletes cascade in a cycle of several keys, two actions compete for one column, or one row starts more than 500 chains of keys. The
+// table's snapshot is running, and the table references itself or the action changes its primary key; without a rate limit, a table of up
+// to a million rows is then read in one statement.
 class CascadeWriter {
  public:
   // A logged delete or update.

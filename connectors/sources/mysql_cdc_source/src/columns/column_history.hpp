@@ -12,6 +12,8 @@ namespace sluice::mysql_cdc {
 //
 // The columns come from TableState::shape, which follows the logged statements. A table without a shape takes those of the catalog if no
 // statement in the unread log changes them. Otherwise its rows are not decoded, and neither are those near an unlogged migration.
+//
+// Finding an ENUM or SET label with an emoji or a question mark can scan the table.
 class ColumnHistory {
  public:
   ColumnHistory(Server& server, const Selection& selection, Definitions& definitions, const State& state)

@@ -1,4 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
+// A column is followed without a snapshot only if its name is ASCII and its clause has no IF [NOT] EXISTS. In a strict sql_mode, it may
+// also get NOT NULL, another integer type or another character set.
+//
+// A new column is a bulk change if it has a constant default that the server does not round, or is NOT NULL. For a TIMESTAMP, only
+// CURRENT_TIMESTAMP counts. A lost partition is a bulk change if the partition key is one integer or date column, or its YEAR, TO_DAYS or
+// UNIX_TIMESTAMP.
+//
+// The swap of gh-ost or pt-online-schema-change counts as the tool's ALTER TABLE if the shadow table has its default name, was created
+// during the capture, and was altered at most once. A change that can lose data while the tool copies, such as a new constraint, a narrower
+// type or a renamed column, still costs a snapshot.
 #pragma once
 
 #include "ddl/statement.hpp"

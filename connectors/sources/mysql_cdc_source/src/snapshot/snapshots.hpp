@@ -14,6 +14,11 @@ namespace sluice::mysql_cdc {
 //
 // Nothing tells which rows of a chunk a cascade has changed, or whether the read has seen it. Such a chunk is read again under shared row
 // locks, which make it exact at the end of the log.
+//
+// A usable key is a primary key, or a unique index on NOT NULL columns. It must not have a column prefix, an ENUM, SET, BIT or
+// floating-point column, or a character set other than UTF-8, latin1 and ASCII. Chunks take no locks, except briefly on up to 1,000 rows
+// that a cascade may have changed. Starting the read of a busy table without such a key takes a brief table lock, except for InnoDB on
+// MariaDB. The sessions turn off limits such as max_execution_time.
 class Snapshots {
  public:
   Snapshots(const CaptureParts& parts, TableTracker& tracker, EventWriter& events)

@@ -10,6 +10,8 @@ namespace sluice::mysql_cdc {
 //
 // Only the catalog shows views and triggers, and it may be ahead of the stream. Its answers are presumed to hold until the stream has
 // reached the place where they were read.
+//
+// The statements of pt-table-checksum and of Amazon RDS's heartbeat cost no snapshot.
 class WriteScope {
  public:
   explicit WriteScope(const CaptureParts& parts) : parts_(parts), state_(parts.progress.state) {}

@@ -25,6 +25,10 @@ struct Observation {
 };
 
 // Finds the tables to capture, and keeps the publication in step with them.
+//
+// A table that is no longer captured is removed from the publication, because PostgreSQL would reject its updates if it ever lacked a
+// replica identity. It stays in a publication that Sluice did not create, that another user owns or that another slot may be reading, and
+// if it has a row filter or column list. The exclusion of a table also covers its detached partitions.
 class Catalog {
  public:
   Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config) {}

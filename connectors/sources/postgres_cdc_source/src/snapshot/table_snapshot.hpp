@@ -14,6 +14,12 @@ namespace sluice::postgres {
 // chunk saw, and is first corrected by the streamed changes that it did not see. Each row is therefore exact at its place in the stream.
 //
 // A table without a key cannot be corrected row by row. It is read in one chunk, and the changes that this did not see follow its rows.
+//
+// A table without a key is read in one transaction, and starts again after a restart. It can send a change before its truncate event, and
+// again after the snapshot's rows. The other tables' changes pause if 16 MiB of its own are waiting (less with `jobs` above 2), or during a
+// repeated snapshot with whole_transactions. snapshot_rows_per_second limits all snapshots together, except one that pauses other tables.
+// Rows above 256 KiB, transforms and Debezium's envelope make a snapshot slower. A publication's row filters and column lists apply to
+// snapshots too.
 class TableSnapshot {
  public:
   struct Parts {
