@@ -3,7 +3,7 @@ add_test(NAME Docs.RoutesMatchOpenApi COMMAND Python3::Interpreter ${CMAKE_SOURC
 add_test(NAME Docs.SdkReferenceListsEveryHeader COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/sdk_index.py --check)
 set_tests_properties(Docs.RoutesMatchOpenApi Docs.SdkReferenceListsEveryHeader PROPERTIES LABELS "style")
 
-# The example of docs/reference/sdk-http.md.
+# The example of docs/reference/cpp.md.
 add_library(docs_orders_source MODULE orders_source.cpp)
 set_target_properties(docs_orders_source PROPERTIES PREFIX "" OUTPUT_NAME orders_source CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden
   VISIBILITY_INLINES_HIDDEN ON UNITY_BUILD OFF LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})

@@ -40,6 +40,20 @@ SMT_EFFECTS = {
     "Debezium's ExtractNewRecordState": {"value": PAYLOAD | {"table": "orders", "__deleted": False}},
     "Debezium's ContentBasedRouter": {"topic": "user_ann"},
 }
+ACME = """import sluice
+class Settings(sluice.Settings):
+    url: str = sluice.setting("Address.", default="")
+    database: str = sluice.setting("Database.", default="")
+    mode: str = sluice.setting("Mode.", default="")
+    subscription: str = sluice.setting("Name.", default="")
+    key_field: str = sluice.setting("Key.", default="id")
+class AcmeSource(sluice.PagedSource[Settings]):
+    job_declaration = {source!r}
+    def fetch(self, cursor): return []
+class AcmeSink(sluice.ChunkedSink[Settings]):
+    job_declaration = {sink!r}
+    def push(self, batch, records): pass
+"""
 
 
 def page(name):
@@ -119,6 +133,12 @@ class Manual(unittest.TestCase):
                     (self.job / "connectors.d/example.toml").write_text(re.sub(r"\$\{env:\w+\}", "a-secret-of-the-usual-length", example))
                     self.sluice("check")
 
+    def test_the_annotated_declarations_are_valid(self):
+        source, sink = (page(f"sdk/examples/declarations/{kind}.toml") for kind in ("source", "sink"))
+        (self.job / "acme.py").write_text(ACME.format(source=source, sink=sink))
+        (self.job / "job.toml").write_text('edition = 3\nsource.plugin = "./acme.py"\nsink.plugin = "./acme.py"\n')
+        self.assertRegex(self.sluice("check", "job.toml", "--expand"), r'(?s)subscription = .*mode = .*topic_pattern = "\*"')
+
     def after_step(self, step, payload):
         (self.job / "sluice.toml").write_text('data_dir = "data"\n')
         (self.job / "connectors.d/smt.toml").write_text(
@@ -184,7 +204,7 @@ class Sessions(unittest.TestCase):
 class OrdersSource(unittest.TestCase):
     def test_the_page_shows_the_compiled_file(self):
         code = page("tests/docs/orders_source.cpp").split("\n", 1)[1]
-        self.assertIn(f"```cpp\n{code}```", page("docs/reference/sdk-http.md"))
+        self.assertIn(f"```cpp\n{code}```", page("docs/reference/cpp.md"))
 
     def test_reads_each_order_once_through_errors_and_a_crash(self):
         ids = list(range(1, 251))

@@ -18,7 +18,7 @@ struct IsolationOptions {
 };
 
 // The plugin with each instance in a process of its own; nothing of it is loaded into this one. It is found, judged, copied and inspected
-// as PluginCatalog::load does. docs/reference/plugin-process.md. Any thread.
+// as PluginCatalog::load does. docs/reference/plugins.md. Any thread.
 [[nodiscard]] Result<std::shared_ptr<plugin::LoadedPlugin>> isolate(plugin::PluginCatalog& catalog, const std::string& plugin,
                                                                     const IsolationOptions& options);
 

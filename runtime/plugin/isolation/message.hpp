@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the daemon and a plugin's process say to each other, as docs/reference/plugin-process.md lays it out. Pure. Whoever reads a message
+// What the daemon and a plugin's process say to each other, see docs/internals/plugin-process-protocol.md. Pure. Whoever reads a message
 // trusts nothing in it: false or nothing means that it cannot be read.
 #pragma once
 

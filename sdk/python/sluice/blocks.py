@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The arguments of Sink.write_blocks. The C++ SDK parses the blocks, in the library that sluice.mirror loads."""
+"""The arguments of Sink.write_blocks. The C++ SDK parses the blocks, in the library that sluice.mirror loads.
+
+A sink without transforms gets CSV files and database snapshots as blocks if it overrides `takes_blocks` and `write_blocks`. No Python code then runs
+for each row.
+"""
 import functools
 import importlib
 from collections.abc import Iterator, Sequence

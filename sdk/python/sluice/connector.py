@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The base classes of sources and sinks."""
+"""The base classes of sources and sinks.
+
+A plugin offers every concrete connector class in its file whose name does not start with an underscore. To choose the classes yourself, write
+`CONNECTORS = [Shop]`.
+"""
 import abc
 import dataclasses
 import inspect

@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The errors that a connector raises, and how any other exception becomes one of them."""
+"""The errors that a connector raises, and how any other exception becomes one of them.
+
+A database driver's DataError, IntegrityError, NotSupportedError and ProgrammingError count as bugs, as do KeyError and ValueError. The daemon caps
+`retry_after` at a day.
+"""
 import contextlib
 import json
 import re

@@ -1,5 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A source that reads an API or a table page by page."""
+"""A source that reads an API or a table page by page.
+
+After the last page of a listing with tokens, the source polls from the last cursor, or requests the last page again if the items have no cursors.
+
+With `newest_first`, each pass starts at the first page and ends at the items of the previous pass, and a pass of several pages emits its items newest
+first. With [time, id], request `time <= before[0]`, because a page can end among items with the same time. To see updates, let the API sort by the
+time of the last update. With opaque ids as cursors, it must sort by the time of creation.
+"""
 import abc
 from collections.abc import Iterable
 from datetime import timedelta

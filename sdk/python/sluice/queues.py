@@ -1,5 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A source whose broker redelivers messages until they are acknowledged."""
+"""A source whose broker redelivers messages until they are acknowledged.
+
+Delivery is at least once: a message is stored twice if the connection or the process ends after the log has it and before the broker has its
+acknowledgement. A receipt is any object that identifies the message to the client library. On an empty queue, `fetch` is called about twice a second,
+which lets the client send heartbeats.
+
+Set `can_wait = True` if the broker keeps unread messages. The daemon then pauses the source when its topic is full.
+
+Set `drains = True` if the broker sends each message only once, as Redis Pub/Sub does. A crash then loses the messages that are not stored yet.
+`fetch` is called once more before a stop or a pause, and must yield every message that the client has received, even beyond `count`. At a shutdown,
+messages that are not stored within 29% of `shutdown_deadline` are lost.
+"""
 import abc
 import contextlib
 import itertools

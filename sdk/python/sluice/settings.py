@@ -1,5 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Declared settings. One class gives the parser and the JSON Schema, from which the daemon makes its checks and the console its form."""
+"""Declared settings. One class gives the parser and the JSON Schema, from which the daemon makes its checks and the console its form.
+
+A key can be a bool, int, float, str, Literal of strings, Secret or Path, which is relative to the job file. A timedelta is written as "30s", and a
+Size as "64MiB". A datetime, date or time is written as 2026-03-01T12:30:00Z, 2026-03-01 or 12:30:00, with or without quotes, and a datetime without
+an offset is in UTC. A list of str, int or Path is an array. A Settings class is a table, and so is a dict from str to str, Secret or such a class. `T
+| None` with the default None is an optional key.
+"""
 import dataclasses
 import difflib
 import re

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The mock API behaves as docs/reference/mock-api.md says. It needs sdk/python on PYTHONPATH."""
+"""The mock API behaves as its package's docstring says. It needs sdk/python on PYTHONPATH."""
 import contextlib
 import http.client
 import json

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A client for a web API, with its login, its request limit and Retry-After. docs/reference/sdk-http.md has a complete source.
+// A client for a web API, with its login, its request limit and Retry-After. docs/reference/cpp.md has a complete source.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Mirrors change events into a TableTarget. A sink forwards its calls to a Mirror; docs/reference/sdk-mirror.md has an example.
+// Mirrors change events into a TableTarget. A sink forwards its calls to a Mirror; <sluice/mirror/sink.hpp> is an example.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The interface of a database that mirrors tables. <sluice/mirror/mirror.hpp> drives it, and docs/reference/sdk-mirror.md explains it.
+// The interface of a database that mirrors tables. <sluice/mirror/mirror.hpp> drives it, and docs/reference/sdk.md introduces it.
 #pragma once
 
 #include <cstdint>

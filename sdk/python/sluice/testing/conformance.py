@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The cases that every connector must pass. Derive a class whose name starts with `Test`, and give each test an empty back end."""
+"""The cases that every connector must pass. Derive a class whose name starts with `Test`, and give each test an empty back end.
+
+Turn off a client's discovery of other addresses, which would bypass the proxy that `server_setting` puts before the server.
+"""
 import json
 from collections.abc import Sequence
 from typing import Any, ClassVar

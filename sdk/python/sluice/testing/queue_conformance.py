@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The conformance cases of a source whose back end pushes messages, and deletes those that are acknowledged."""
+"""The conformance cases of a source whose back end pushes messages, and deletes those that are acknowledged.
+
+They also check pauses, and detect a source that acknowledges a message before it is stored. Give each test an empty queue on a real broker. The queue
+counts as empty after one second without a message; for a slower broker, raise the class attribute `delivery_timeout`.
+"""
 from ..records import Record
 from .conformance import SourceConformance, _contents
 from .drivers import SourceDriver

@@ -2,7 +2,7 @@
 """A stand-in for your API, for the tests and the example job. Usage: sink_template_api.py [PORT]
 
 POST /events stores and prints a list of {"id", "data"}. It ignores a known id, and stores nothing if some data is null.
-reference/mock-api.md in the manual describes its logins and faults.
+help(sluice.mock_api) describes its logins and faults.
 """
 import sys
 import threading

@@ -2,7 +2,7 @@
 """A stand-in for your API, for the tests and the example job. Usage: source_template_api.py [PORT]
 
 GET /items?after=ID&limit=N lists items in the order of their ids. POST /items adds one.
-reference/mock-api.md in the manual describes its other kinds of paging, its logins and its faults.
+help(sluice.mock_api) describes its other kinds of paging, its logins and its faults.
 """
 import sys
 import threading

@@ -165,7 +165,7 @@ TEST_F(ProcessMessage, CarriesAnOutcome) {
   EXPECT_EQ(abi.retry_after_ms, 1500);
 }
 
-// As docs/reference/plugin-process.md shows it.
+// As docs/internals/plugin-process-protocol.md shows it.
 TEST_F(ProcessMessage, IsLaidOutAsItsWorkedExample) {
   const auto packet = encode(CallPacket{static_cast<std::uint32_t>(CallKind::kOnResult), 1, SLUICE_NO_DEADLINE, 12});
   constexpr std::array<unsigned char, 24> kPacket{0x0a, 0,    0,    0,    1,    0, 0, 0, 0xff, 0xff, 0xff, 0xff,
