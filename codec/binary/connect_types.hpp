@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Converts the logical types of Kafka Connect and Debezium to the numbers and text that a database column accepts.
+//
+// A connector that decodes these types and writes JSON adds the header `sluice.values: postgres_text`, which tells sinks that strings use
+// PostgreSQL's text forms.
 #pragma once
 
 #include <cstdint>

@@ -38,8 +38,10 @@ constexpr std::array<ErrorInfo, 25> kLogErrors{{
     {"log.damaged_entry", ErrorKind::kCorrupt,
      "A stored entry is corrupt. The message names the segment and the byte position. Inspect it with `sluice log dump`."},
     {"log.scrub_damage", ErrorKind::kCorrupt,
-     "The background check found corruption in a completed segment. Only the records in the corrupt range are unreadable. Check the device "
-     "and save a copy of the segment. Stop the daemon and run `sluice log verify` to see the extent. Then restore the file from a backup, "
+     "The background check found corruption in a completed segment. Only the records in the corrupt range are unreadable, and a sink stops "
+     "there. Check the device "
+     "and save a copy of the segment. Stop the daemon and run `sluice log verify` to see the extent. Then restore the file from a backup "
+     "that was made after the segment was closed, "
      "or let retention delete it. As a last resort, `sluice log repair` truncates the log at the corruption and quarantines all later "
      "data."},
     {"log.out_of_range", ErrorKind::kInvalidInput,
@@ -47,7 +49,10 @@ constexpr std::array<ErrorInfo, 25> kLogErrors{{
     {"log.fenced", ErrorKind::kGiveUp,
      "A write or sync failed, so this log accepts no more writes. Check the device, then restart the daemon."},
     {"log.storage_full", ErrorKind::kRetry,
-     "The file system is full and writes are paused. No data is lost. Free some space; writing resumes automatically."},
+     "The file system is full and writes are paused. No data is lost. Free some space; writing resumes automatically. Records are rejected "
+     "below 64 MiB. Below 16 MiB, so are commits, source positions and new topics. Writes resume at 80 MiB, or at 96 MiB after the second "
+     "limit. Under 1 GiB, the limits are 1/16 and 1/64 of the file system. On a completely full disk, writes in progress wait, and a purge "
+     "can fail."},
     {"log.stopped", ErrorKind::kGiveUp, "The log is closed."},
     {"log.out_of_sequence", ErrorKind::kConflict,
      "The entry does not follow the log's last entry, or a conflicting operation is in progress."},
@@ -55,7 +60,9 @@ constexpr std::array<ErrorInfo, 25> kLogErrors{{
      "The log cannot be repaired without risking reused offsets or lost state. Restore the files from a backup, or delete the topic."},
     {"log.clock_behind", ErrorKind::kInvalidInput,
      "The system clock is behind the timestamp of the log's newest entry. Check the clock. Until it catches up, new entries get timestamps "
-     "just after that entry, and seeking by time is inexact."},
+     "just after that entry, and seeking by time is inexact. Such records still expire, but a restart can reset their age. To get rid of "
+     "future timestamps, stop the producers, let the sinks finish and recreate the topic; a purge is not enough. In a cluster, this "
+     "happens only if a majority of the clocks is wrong."},
     {"log.truncated", ErrorKind::kConflict,
      "The uncommitted entry was discarded after a change of primary or during shutdown. Send it again."},
     {"log.committed", ErrorKind::kConflict, "The log cannot be truncated there, because committed entries would be lost."},

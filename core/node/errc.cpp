@@ -30,7 +30,8 @@ const ErrorInfo& error_info(Errc code) {
        "skips deleted records needs `sluice connector snapshot` afterwards."},
       {"node.busy", ErrorKind::kRetry, "The partition has too many pending requests. Retry later."},
       {"node.fatal", ErrorKind::kGiveUp,
-       "A write or fsync failed, so the partition accepts no more writes and the daemon exits. Check the disk and the file that the "
+       "A write or fsync failed, perhaps only for lack of space, so the partition accepts no more writes and the daemon exits. Check the "
+       "disk and the file that the "
        "message names, then restart."},
       {"node.stopped", ErrorKind::kGiveUp, "The node is shutting down, or the partition is being deleted."},
       {"node.not_primary", ErrorKind::kRetry, "This replica is not the primary of the partition. Nothing was stored. Retry the request."},
@@ -57,7 +58,8 @@ const ErrorInfo& error_info(Errc code) {
        "Retention or a purge deleted records that a consumer had not committed, or the partition reached retention.hard_bytes. The records "
        "cannot be read again. Fix the slow consumer, or change the limits with `sluice topic retention`."},
       {"node.wrong_clock", ErrorKind::kInvalidInput,
-       "The system clock jumped, or it differs from the cluster's time by more than 10 seconds. Synchronize it, for example with NTP."},
+       "The system clock jumped, or it differs from the cluster's time by more than 10 seconds. Synchronize it, for example with NTP. A "
+       "cluster member leads no partitions until then."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

@@ -15,7 +15,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "The running connector lacks this action, although its plugin file has it. Run `sluice connector restart KEY` to load the file."},
       // Secret state.
       {"secret_state.failed", kRetry,
-       "The daemon cannot read or write the connector's secret state, such as its refresh token. The message gives the cause."},
+       "The daemon cannot read or write the connector's secret state, such as its refresh token. The message gives the cause. Do not "
+       "restart the connector, because it could lose its new tokens. It stores them once you have fixed the cause."},
       {"secret_state.unavailable", kGiveUp,
        "The connector needs its secret state, such as a refresh token. Only a running daemon of version 0.3 or later provides it."},
       {"csv.guessed_header", kInvalidInput,
@@ -75,10 +76,14 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.no_matching_topic", kRetry, "No topic matches the sink's topic_pattern. The sink starts when one is created."},
       {"pipeline.older_plugin", kConflict,
        "The connector failed over to a node with an older plugin version, because no other was available. Upgrade that node's plugin, or "
-       "move the connector back. To keep the older version, install it on all nodes or pin it with `plugin_version`."},
+       "move the connector back. To keep the older version, install it on all nodes or pin it with `plugin_version`. A failover waits up "
+       "to 10 s for a starting node with a newer version, and then takes the newest one left. A node that lacks a pinned version rejects "
+       "that edit, and can still run the connector with its previous settings until you upgrade or restart it."},
       {"pipeline.origin_changed", kInvalidInput,
        "The settings that identify the source's server have changed, so its stored position could skip records. Run `sluice state reset "
-       "KEY` to start over, or `sluice state keep KEY` if the same data has only moved."},
+       "KEY` to start over, or `sluice state keep KEY` if the same data has only moved. After a reset, the records that were read stay in "
+       "the topics and destinations, and a position that a broker keeps is not reset. Reload a running daemon first. A standalone daemon "
+       "may also be stopped, but a cluster or the Kafka back end must be running."},
       {"pipeline.one_worker_only", kInvalidInput, "This connector supports only one worker. Remove `workers` from its file."},
       {"pipeline.plugin_versions_differ", kConflict,
        "The nodes have different versions of the connector's plugin. Install the same version on all of them and run `sluice reload`."},
@@ -94,8 +99,11 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.positions_need_order", kInvalidInput,
        "The sink stores one offset per partition and needs records in order. Set ordering = \"partition\"."},
       {"pipeline.sink_behind", kRetry,
-       "The source is paused because a sink's backlog has reached retention.hard_bytes. It resumes when the sink catches up. Fix the sink, "
-       "or purge it if it will not return."},
+       "The source is paused because a sink's backlog has reached retention.hard_bytes. It resumes below three quarters of that. Fix the "
+       "sink, "
+       "or purge it if it will not return. `sluice topic retention` allows a larger backlog with --hard-bytes, or gives up the oldest "
+       "records with --wait-for-consumers false. A partition can exceed the limit by an eighth, two batches and one segment, and its other "
+       "writers are not paused."},
       {"pipeline.step_failures_ignored", kInvalidInput,
        "A transform failed on some records and passed or dropped them, as its `on_error` says. The message has the last error."},
       {"pipeline.topic_mismatch", kInvalidInput,
@@ -147,7 +155,9 @@ std::span<const ErrorInfo> outcome_codes() {
       {"http.setup", kRetry, "libcurl could not be set up: the process is out of memory or file descriptors."},
       {"http.status", kRetry, "The back end returned an HTTP error status. The status determines whether the request is retried."},
       {"http.invalid_response", kRetry, "The response does not have the expected format or size. The message gives the cause."},
-      {"http.oauth", kRetry, "The OAuth2 token endpoint is unreachable, or rejected the client or its refresh token."},
+      {"http.oauth", kRetry,
+       "The OAuth2 token endpoint is unreachable, or rejected the client or its refresh token. A rejected refresh token is retried every "
+       "15 minutes until you configure a new one. A crash during a rotation can lose the token."},
       {"http.rate_limited", kRetry, "The connector waits, as max_requests_per_second or the server's Retry-After requires."},
       {"record.invalid_payload", kInvalidInput, "The sink needs a JSON object, or UTF-8 text if `text_field` is set."},
       {"http.too_many", kGiveUp,

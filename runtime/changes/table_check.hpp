@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Compares the tables of a change source with those of a mirror sink, and decides which snapshots to request. It does no I/O.
-// docs/reference/config.md describes the rules under "Missing tables".
+// docs/guides/verify-mirror.md describes the rules under "Missing tables".
 #pragma once
 
 #include <chrono>

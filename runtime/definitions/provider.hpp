@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// A connector whose definition is invalid keeps its previous version. While a definition is unparsable or has no valid `key`, no connector
+// is deleted.
 #pragma once
 
 #include <mutex>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads and writes points in time, from year 1 to 9999, to the nanosecond.
+//
+// The leap second 23:59:60 UTC is read as 00:00:00 of the next day.
 #pragma once
 
 #include <sluice/time/time_parser.hpp>

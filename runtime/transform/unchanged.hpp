@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Unchanged TOAST columns in change events. The event has a placeholder for each, and a sink keeps the value that it already has.
+//
+// A jq program or Python function may move a placeholder and compare it with null. Simple edits skip it, such as `.after.bio |=
+// ascii_upcase` in a jq program without variables, or strip(), upper() and lower() in Python. Any other use fails the record, even inside
+// `try`. The check is off for a jq program that contains `unavailable_value` or `.unchanged`.
 #pragma once
 
 #include "codec/value/value.hpp"

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Avro's logical types. A conversion that would round throws FormatError.
+//
+// A year outside 0 to 9999 has a sign, as in "+12000-01-01". Writing also accepts a space for the T of a timestamp, offsets such as +01:00
+// and +00, and base64 for a `duration` or a `fixed` UUID. PostgreSQL's array text is accepted without bounds such as [0:1]=.
 #pragma once
 
 #include "codec/binary/avro/types.hpp"

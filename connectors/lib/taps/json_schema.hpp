@@ -1,4 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+// Maps the JSON Schema of a tap's stream to column types:
+// - `integer` is int64, or decimal(38,0) if its bounds are wider. `number` is decimal, or decimal(38,S) if `multipleOf` is a power of ten.
+// - The format `time` is a time in change events with `full_schema`, and otherwise a string. A value with an offset is converted to UTC,
+//   and counts as rounded unless the offset is zero.
+// - An `airbyte_type` of timestamp_without_timezone or time_without_timezone is timestamp or time.
+// - Several types, `anyOf` and `oneOf` give the other type if one of two is null, string if all are strings, decimal if all are numbers,
+//   and otherwise auto.
 #pragma once
 
 #include <string>

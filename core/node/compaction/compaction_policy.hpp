@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Decides when a partition is compacted, and which segments that releases. Pure.
+//
+// A partition is compacted when its log reaches twice the size that the last pass left, plus kCompactionGrowthBytes. A partition with few
+// writes is compacted about hourly, or less often above 900 MiB. `min.compaction.lag.ms` and `max.compaction.lag.ms` change this schedule.
 #pragma once
 
 #include <chrono>

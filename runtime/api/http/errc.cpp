@@ -19,12 +19,15 @@ const ErrorInfo& error_info(Errc code) {
        "The request body exceeds the size limit of this route. Send the records in several requests."},
       {"http.length_required", ErrorKind::kInvalidInput, "A request body needs a Content-Length; chunked bodies are not supported."},
       {"http.busy", ErrorKind::kRetry,
-       "Too many requests are waiting or too many bytes are in flight. Try again after the seconds in Retry-After."},
+       "Too many requests are waiting or too many bytes are in flight. Try again after the seconds in Retry-After. The daemon serves 64 "
+       "requests with 64 MiB of bodies at a time, and 6 slow ones, such as reads, actions and reloads. Each listener keeps 128 "
+       "connections, and closes idle ones after 30 s."},
       {"http.not_ready", ErrorKind::kRetry, "The daemon is still starting, or it is stopping. Try again."},
       {"http.address_not_allowed", ErrorKind::kInvalidInput,
        "[http] address must be an IP address with a port. A non-loopback address also requires [http.tls] and [[http.api_keys]]."},
       {"http.address_in_use", ErrorKind::kConflict,
-       "Another process listens on this port. Stop it, or set another [http] address; port 0 picks a free port."},
+       "Another process listens on this port. Stop it, or set another [http] address; port 0 picks a free port. One-off jobs, and job "
+       "files without an address, do that by themselves."},
       {"http.socket_in_use", ErrorKind::kConflict,
        "Another process is listening on this Unix socket. Stop it, or set another [http] socket."},
       {"http.no_daemon", ErrorKind::kRetry,
@@ -43,7 +46,9 @@ const ErrorInfo& error_info(Errc code) {
       {"http.untrusted_server", ErrorKind::kGiveUp,
        "Give --server a host name that the certificate lists. For a private or self-signed certificate, set --ca-file or SLUICE_CA_FILE."},
       {"http.login_throttled", ErrorKind::kRetry,
-       "Too many requests from this address had an invalid API key. Check the key, and try again after the seconds in Retry-After."},
+       "Too many requests from this address had an invalid API key. Check the key, and try again after the seconds in Retry-After. After "
+       "10 different invalid keys, an address may try one every 2 seconds on that node. Clients behind one proxy share an address. A Kafka "
+       "client that repeats an old SCRAM password can also lock out that user name, and occasionally another, at its address."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

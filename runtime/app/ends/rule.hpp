@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds sinks that were meant to read a source, but read other topics. No I/O.
+//
+// A sink is reported only if its topic has never had a record, and no other sink reads the source's topic. If a source writes one topic per
+// table, only a running standalone daemon detects a misspelt table name. If other programs may use the topics, as with a Kafka listener or
+// in a cluster, only a likely misspelling is reported, and not unrelated names.
 #pragma once
 
 #include <set>
@@ -45,7 +49,7 @@ struct TopicMismatch {
 
 // False if no contents of the log could reveal a mismatch any more.
 [[nodiscard]] bool may_have_mismatch(const JobEnds& ends, const TopicUse& use);
-// Returns at most one mismatch for each sink. docs/guides/troubleshooting.md states the rule.
+// Returns at most one mismatch for each sink.
 [[nodiscard]] std::vector<TopicMismatch> find_mismatches(const JobEnds& ends, const TopicUse& use);
 
 }  // namespace sluice::app

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds the data that a job file left behind when it moved to another directory or daemon. All functions read the disk.
+//
+// The search covers the job's earlier directories, which are noted in ~/.local/state/sluice/jobs. It also looks beside the job file and the
+// daemon's file, one directory up and down, in the current directory, and in the daemons whose files are above the job or in /etc/sluice.
+// It cannot find data that is anywhere else.
 #pragma once
 
 #include <filesystem>

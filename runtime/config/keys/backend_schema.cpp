@@ -164,7 +164,8 @@ Schema backend_schema() {
           .description = "Where records and positions are stored. All keys but `type` apply only to Kafka.",
           .members = {
               {.name = "type",
-               .description = "The embedded log in `data_dir`, or a Kafka cluster.",
+               .description = "The embedded log in `data_dir`, or a Kafka cluster. On Kafka, `shards`, `[recovery]` and a topic's "
+                              "`flush_interval` have no effect.",
                .default_toml = "\"embedded\"",
                .choices = {"embedded", "kafka"}},
               {.name = "brokers",
@@ -179,7 +180,7 @@ Schema backend_schema() {
                .maximum = 64,
                .judge = judge_topic_name},
               {.name = "node",
-               .description = "Unique name of this worker.",
+               .description = "Unique name of this worker. If two have the same name, the older one exits.",
                .default_note = "the host name",
                .maximum = 64,
                .judge = judge_topic_name},

@@ -52,7 +52,7 @@ Schema streams_schema() {
           {.name = "topic_pattern",
            .kind = Kind::kString,
            .description = "Sinks, instead of `topic`: read every topic of the stream that matches this glob (`*`, `?`), "
-                          "including topics created later."},
+                          "including topics created later. It never matches dead letters, and a leading `_` only if it begins with one."},
           {.name = "kafka_topic",
            .kind = Kind::kString,
            .description = "Instead of `stream` and `topic`: the topic's name for Kafka clients, such as `shop.orders`.",
@@ -60,7 +60,7 @@ Schema streams_schema() {
           {.name = "kafka_topic_regex",
            .kind = Kind::kString,
            .description = "Sinks, instead of `stream` and `topic`: read every topic whose whole Kafka name matches this regular "
-                          "expression, including topics created later.",
+                          "expression, including topics created later. It ignores `backend.topic_prefix`, and skips ambiguous names.",
            .maximum = 4096,
            .judge = [](const Tree& value) { return kafka_regex_fault(std::get<std::string>(value.value)); }}}};
   for (Schema& member : topic_members()) stream.members.push_back(std::move(member));
@@ -77,7 +77,8 @@ std::vector<Schema> connector_head() {
   return {
       {.name = "key",
        .kind = Kind::kString,
-       .description = "The connector's name, unique on this daemon: lower-case words joined by single underscores.",
+       .description = "The connector's name, unique on this daemon: lower-case words joined by single underscores. A renamed connector "
+                      "starts as a new one.",
        .is_required = true,
        .maximum = 64,
        .judge = judge_connector_key},
@@ -117,8 +118,8 @@ std::vector<Schema> connector_head() {
        .choices = {"error", "earliest"}},
       {.name = "ordering",
        .kind = Kind::kString,
-       .description =
-           "Ordering guarantee during retries. A retried record blocks later records of its `partition`, of its `key`, or `none`.",
+       .description = "Ordering guarantee during retries. A retried record blocks later records of its `partition`, of its `key`, or "
+                      "`none`. The key is that in the topic, before any transform.",
        .default_toml = "\"partition\"",
        .is_sink_only = true,
        .choices = {"partition", "key", "none"}},
@@ -214,7 +215,7 @@ Schema failure_schema() {
                        {.name = "connect_name",
                         .kind = Kind::kString,
                         .description = "Give the records in `kafka_topic` Kafka Connect's `__connect.errors.*` headers, with this "
-                                       "connector name.",
+                                       "connector name. The exception's class is Sluice's error code, and there is no stack trace.",
                         .maximum = 255}}},
       }};
 }
@@ -226,7 +227,8 @@ Schema batching_schema() {
           .members = {
               {.name = "max_records",
                .kind = Kind::kInteger,
-               .description = "Maximum records per batch. Bulk connectors default to 10000.",
+               .description = "Maximum records per batch. Bulk connectors default to 10000. Bulk sources on Kafka default to "
+                              "100000. Unless this is set, some sinks take table rows up to `max_unacked_records`.",
                .default_toml = "1000",
                .minimum = 1,
                .maximum = 100'000},
@@ -367,7 +369,8 @@ std::vector<Schema> topic_members() {
        .default_toml = "false"},
       {.name = "compression",
        .kind = Kind::kString,
-       .description = "Compression of record batches in the log. `zstd` stores less than `lz4` and uses more CPU.",
+       .description = "Compression of record batches in the log. `zstd` stores less than `lz4` and uses more CPU. Batches under 512 bytes, "
+                      "or that shrink by less than an eighth, stay uncompressed.",
        .default_toml = "\"lz4\"",
        .choices = {"lz4", "zstd", "none"}},
       {.name = "segment_bytes",
@@ -382,13 +385,13 @@ std::vector<Schema> topic_members() {
        .members =
            {{.name = "bytes",
              .kind = Kind::kSize,
-             .description = "Delete the oldest segments when a partition exceeds this size.",
+             .description = "Delete the oldest segments when a partition exceeds this size. The newest segment stays.",
              .default_note = "keep up to `retention.hard_bytes`",
              .minimum = kMiBytes,
              .maximum = 1024 * kTiBytes},
             {.name = "age",
              .kind = Kind::kDuration,
-             .description = "Delete records older than this. Deletion can lag by a quarter of this time.",
+             .description = "Delete records that were stored longer ago than this. Deletion can lag by a quarter of this time.",
              .default_note = "no age limit",
              .minimum = metadata::kRetentionAgeMin.count(),
              .maximum = metadata::kRetentionAgeMax.count()},
@@ -417,7 +420,8 @@ std::vector<Schema> topic_members() {
        .maximum = metadata::kTombstoneAgeMax.count()},
       {.name = "partitioner",
        .kind = Kind::kString,
-       .description = "Hash that maps a key to a partition. `murmur2` agrees with Kafka's Java client.",
+       .description = "Hash that maps a key to a partition. `murmur2` agrees with Kafka's Java client. It can change only with one "
+                      "partition, or after partitions were added to a topic without compaction, change events or dead letters.",
        .default_toml = "\"xxh3\"",
        .choices = {"xxh3", "murmur2"}},
       {.name = "timestamp_type",

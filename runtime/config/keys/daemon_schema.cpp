@@ -20,7 +20,8 @@ Schema plugins_schema() {
       .members = {
           {.name = "path",
            .kind = Kind::kArray,
-           .description = "Directories searched in order for `<id>.so` and `<id>.py`, before the built-in plugin directories.",
+           .description =
+               "Directories searched in order for `<id>.so` and `<id>.py`, before the built-in plugin directories. Read at startup.",
            .default_toml = "[]",
            .minimum = 0,
            .maximum = 64,
@@ -90,8 +91,8 @@ Schema reload_schema() {
           .members = {
               {.name = "watch",
                .kind = Kind::kBool,
-               .description =
-                   "Reload when the files in `connectors_dir`, or the certificates, schemas and secret files that they name, change.",
+               .description = "Reload when a job file, or a plugin, certificate, schema or secret file that it names, has changed and then "
+                              "stayed the same for one `interval`. An edit of `sluice.toml` alone reloads nothing.",
                .default_toml = "false"},
               {.name = "interval",
                .kind = Kind::kDuration,
@@ -164,12 +165,14 @@ const Schema& daemon_schema() {
            .default_note = "`$RUNTIME_DIRECTORY`, else `/dev/shm/sluice-<user id>`"},
           {.name = "connectors_dir",
            .kind = Kind::kString,
-           .description = "Directory of connector files (`*.toml`).",
+           .description = "Directory of job files and connector files: `*.toml`, except hidden ones. If a reload cannot read it, all "
+                          "connectors keep running.",
            .default_toml = "\"connectors.d\"",
            .judge = judge_not_empty},
           {.name = "shards",
            .kind = Kind::kInteger,
-           .description = "Number of threads that serve partitions. 0 means one per core, up to 16.",
+           .description = "Number of threads that serve partitions. 0 means one per core, up to 16. The affinity mask and the cgroup quota "
+                          "limit the cores.",
            .default_toml = "0",
            .minimum = 0,
            .maximum = 64},

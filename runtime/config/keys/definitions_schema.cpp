@@ -46,7 +46,8 @@ Schema provider_schema() {
           .kind = Kind::kTable,
           .members = {
               {.name = "url",
-               .description = "URL that returns connector definitions as JSON.",
+               .description = "URL that returns connector definitions as JSON. Redirects are not followed, and a one-off "
+                              "job does not poll it.",
                .default_note = "no provider",
                .judge = validate_provider_url},
               {.name = "token", .description = "Bearer token for the provider.", .is_secret = true, .judge = validate_provider_token},
@@ -131,7 +132,7 @@ Schema definitions_schema() {
                        .members = {item}},
                       {.name = "allowed_env",
                        .kind = Kind::kArray,
-                       .description = "Environment variables that they may reference. `*` is a wildcard.",
+                       .description = "Environment variables that they may reference. `*` is a wildcard, which never matches `SLUICE_…`.",
                        .default_toml = "[]",
                        .minimum = 0,
                        .maximum = 256,

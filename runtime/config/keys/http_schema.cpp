@@ -137,7 +137,8 @@ Schema http_schema() {
            .judge = validate_http_address},
           {.name = "allowed_hosts",
            .kind = Kind::kArray,
-           .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1`, `[::1]` and the certificate's names.",
+           .description = "Accepted `Host` header values in addition to `localhost`, `127.0.0.1`, `[::1]` and the certificate's names. "
+                          "With `anonymous_role`, IP addresses and names without a dot are accepted too.",
            .default_toml = "[]",
            .minimum = 0,
            .maximum = 64,

@@ -33,7 +33,8 @@ std::vector<Schema> kafka_listener_keys() {
                           "`allow_plaintext_login`. Port 0 takes any free port, which is written to `<data_dir>/kafka.port`.",
            .judge = validate_http_address},
           {.name = "advertised_address",
-           .description = "`host:port` that clients are told to connect to. A cluster uses `kafka_address` in `cluster.members` instead.",
+           .description = "`host:port` that clients are told to connect to. A cluster uses `kafka_address` in `cluster.members` instead. "
+                          "With TLS, the default is the SNI name if the certificate has it.",
            .default_note = "the address that the client connected to",
            .judge = validate_advertised_address},
           {.name = "tls",
@@ -54,7 +55,7 @@ Schema named_listeners_schema() {
   return {.name = "listeners",
           .kind = Kind::kMap,
           .description =
-              "More [listeners](../guides/kafka-listeners.md), as `[kafka_api.listeners.NAME]`. Each has its own `address`, "
+              "More [listeners](kafka-api.md#listeners), as `[kafka_api.listeners.NAME]`. Each has its own `address`, "
               "`advertised_address`, `tls`, `anonymous_role` and `allow_plaintext_login`, and inherits none of them.",
           .minimum = 0,
           .maximum = 16,
@@ -223,13 +224,15 @@ Schema kafka_api_schema() {
            .maximum = metadata::kRetentionAgeMax.count()},
           {.name = "max_connections",
            .kind = Kind::kInteger,
-           .description = "Maximum number of open connections, on all listeners together.",
+           .description = "Maximum number of open connections, on all listeners together. The limit of open files can lower it: allow 512, "
+                          "two for each partition and one for each connection.",
            .default_toml = "4096",
            .minimum = 1,
            .maximum = 1'000'000},
           {.name = "offsets_retention",
            .kind = Kind::kDuration,
-           .description = "How long a [consumer group](../guides/consumer-groups.md) without members or commits keeps its offsets.",
+           .description = "How long a [consumer group](kafka-api.md#consumer-groups) without members or commits keeps its offsets. None "
+                          "expires while the listener is off, or within 10 minutes of a restart or failover.",
            .default_toml = "\"7d\"",
            .minimum = std::chrono::milliseconds(std::chrono::hours(1)).count(),
            .maximum = metadata::kRetentionAgeMax.count()},

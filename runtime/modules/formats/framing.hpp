@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Confluent's wire format: a zero byte and a big-endian 32-bit id, or the byte 1 and a 16-byte GUID. It is at the front of the payload
 // or in a record header. Protobuf's message indexes follow it in the same place.
+//
+// The header is __value_schema_id or __key_schema_id, and is removed after decoding.
 #pragma once
 
 #include "runtime/modules/formats/registry.hpp"

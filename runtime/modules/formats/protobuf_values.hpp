@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // Converts between messages and values by Protobuf's JSON mapping. Everything here throws FormatError.
 // The library's own converter is not used: it drops extensions and groups, and changes values that the mapping forbids.
+//
+// A proto2 extension is a field with its full name in brackets, such as [shop.note]. A proto2 group is an object under its name in lower
+// case. Writing also accepts "true" for a boolean, "2024-03-01" for a google.type.Date, "09:30:00" for a TimeOfDay, 19.90 for a
+// confluent.type.Decimal, and PostgreSQL's text for bytes and lists. With `ignore_unknown_fields`, an unknown enum name is dropped.
 #pragma once
 
 #include <google/protobuf/message.h>

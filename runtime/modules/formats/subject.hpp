@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// A header's value must be 1 to 255 letters, digits, `.`, `_` and `-`, and not start with a dot. "{topic}-{record}" is Confluent's
+// TopicRecordNameStrategy.
 #pragma once
 
 #include "codec/value/schema.hpp"

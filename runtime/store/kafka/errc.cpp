@@ -13,7 +13,8 @@ const ErrorInfo& error_info(Errc code) {
        "Kafka denied access. Check the credentials in [backend] and the user's ACLs. Sluice keeps retrying."},
       {"backend.record_too_large", ErrorKind::kRetry,
        "To write the record, raise the Kafka topic's max.message.bytes, or lower the source's max_record_bytes to dead-letter it. To pass "
-       "a record that a sink cannot read, use `sluice connector seek`."},
+       "a record that a sink cannot read, use `sluice connector seek`. A sink reads at most 8 MiB and 1024 headers. If max.message.bytes "
+       "is below 1 MB, also lower batch.size in backend.properties."},
       {"backend.rejected", ErrorKind::kRetry, "Kafka rejected the request. The message gives the reason. Sluice keeps retrying."},
       {"backend.setup", ErrorKind::kInvalidInput, "The Kafka back end cannot be used as configured. See docs/reference/kafka-backend.md."},
       {"backend.bad_metadata", ErrorKind::kCorrupt,

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Turns a record into an event, which is a JSON object. docs/reference/events.md specifies the rule.
+//
+// A job derives two further keys of `event`. With `steps_only`, only a sink's transforms see events. `topics.NAME` is a table of the keys
+// that replaces the others for one topic, for a job with different kinds of sources.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The jq text that goes in front of every program.
+//
+// With both versions, pick, walk, limit and |= behave as in 1.7, gsub finds all matches in the original text, and @uri leaves !*'()
+// unescaped. Both have abs, scan/2, debug/1, leaf_paths, recurse_down and scalars_or_empty.
 #pragma once
 
 #include <string>

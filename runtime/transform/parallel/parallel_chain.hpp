@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// Kafka Connect's SMTs run in parallel unless they use AvroConverter, or their `output_format` is a Sluice format in place of a converter.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Parsers of log lines. Each takes one line of UTF-8 and returns an object that points into the line and the arena.
+//
+// In an access log, invalid UTF-8 and most control characters stay escaped.
 #pragma once
 
 #include "codec/value/value.hpp"

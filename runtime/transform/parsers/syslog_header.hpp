@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The part of a syslog line between the priority and the message.
+//
+// In a Cisco line, a tag such as %SYS-5-CONFIG_I is the `app_name`, and the message counter goes to `structured_data.meta.sequenceId`. A *
+// before the time marks an unsynchronized clock, and sets `structured_data.timeQuality.isSynced` to "0".
 #pragma once
 
 #include "core/base/result.hpp"

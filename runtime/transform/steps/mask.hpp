@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// A match that starts in a value never extends into the next field. A slow pattern fails the record after about 150 ms of CPU time, plus
+// 0.2 s per MB.
 #pragma once
 
 #include "runtime/transform/steps/step.hpp"

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Decides which field names a mask's pattern applies to, and keeps the masked names distinct.
+//
+// With `field_names = "auto"`, a broad pattern such as [0-9]+ spares ordinary names with up to four digits. A pattern counts as broad if it
+// matches part of the sample name field_Name1.
 #pragma once
 
 #include <string_view>

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // The memory of a deduplicate step: the newest keys, in the order of their records, so that the latest ones can be taken back.
+//
+// A record that returns after its key's tombstone passes the step, as does a retried dead letter. A sink that deduplicates cannot skip
+// failed records, because skipping the first copy would lose both. Records of mongodb_source count as change events only with Debezium's
+// envelope.
 #pragma once
 
 #include <cstdint>

@@ -26,7 +26,7 @@ inline constexpr std::string_view kKafkaTopicHeader = SLUICE_KAFKA_TOPIC_HEADER;
 [[nodiscard]] std::string plain_name(std::string_view schema, std::string_view table);
 
 // Builds a key, subject or index name for each record from a pattern such as "orders.{field.region}". The placeholders are listed in
-// docs/reference/name-templates.md. One thread at a time.
+// docs/reference/connector-settings.md. One thread at a time.
 class NameTemplate {
  public:
   // What one setting accepts, and how it writes values. The text of `placeholders` is needed only during construction.

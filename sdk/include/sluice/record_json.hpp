@@ -9,7 +9,7 @@
 
 namespace sluice {
 
-// Appends the record with all that the log knows of it as one JSON object without line breaks, as docs/reference/record-json.md says. Field
+// Appends the record with all that the log knows of it as one JSON object without line breaks, as docs/reference/events.md says. Field
 // `id` is the dedup key: the same for every attempt at the record. [any thread]
 void append_record_json(const Batch& batch, const Record& record, std::string& out);
 

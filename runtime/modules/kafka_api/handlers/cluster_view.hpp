@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// A node's broker id is its position in `cluster.members`, counted from 0. An unreachable node is reported as fenced. The metadata quorum
+// shows the replicas of the catalog, with the log end -1 for an unreachable node.
 #pragma once
 
 #include "runtime/modules/kafka_api/broker/broker.hpp"

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Each function adds the handler of one request, or of a few that belong together. The arguments outlive the dispatcher.
+//
+// DescribeLogDirs returns the data directory, the size and free space of its file system, and the size of each partition. The lists of
+// quotas, SCRAM users, reassignments and transactions are empty. Listing ACLs or delegation tokens gets the error of a broker that has them
+// disabled. An unsupported call gets UNSUPPORTED_VERSION, as does version 1 of OffsetCommit.
+//
+// In a compacted topic, a record without a key gets INVALID_RECORD for its whole batch. The first batch of a fetch may exceed the request's
+// size limits, up to 8 MiB. A committed offset inside a gap reads back as the offset of the next record.
 #pragma once
 
 #include "runtime/modules/kafka_api/broker/broker.hpp"

@@ -1,5 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 // Topic configs as this broker presents them: with its defaults, and with the source of each value.
+//
+// Some values act differently from Kafka's:
+// - `segment.bytes` is limited to between 1 MiB and 1 GiB, and `flush.ms` to between 10 ms and 60 s. `retention.ms` and `segment.ms` act as
+//   at least one second.
+// - The default `segment.ms` is shown as seven days, but is not applied. With a set value, a topic with a retention limit starts a new
+//   segment after that time, and a compacted topic with few writes can be compacted sooner.
+// - Records that arrive already expired stay for at least 30 seconds, or for `retention.ms` if that is shorter. A reset of `retention.ms`
+//   through the HTTP API means no time limit, even with `default_retention`.
+// - The timestamp limits apply only to records from Kafka clients.
+// - On disk, `gzip` is stored as zstd, and `snappy` and `producer` as LZ4.
+// - `remote.storage.enable=true` and an empty `cleanup.policy` get INVALID_CONFIG. Kafka 3's `message.format.version`,
+//   `message.downconversion.enable` and `message.timestamp.difference.max.ms` are accepted.
 #pragma once
 
 #include "core/metadata/kafka_configs.hpp"

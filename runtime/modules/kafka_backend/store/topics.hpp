@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+// A new Kafka topic gets Sluice's options as configs. `segment_bytes` becomes segment.bytes, of at least 9 MiB. `compression` becomes
+// compression.type, and the workers use the same codec. `retention.bytes`, or else `retention.hard_bytes`, becomes retention.bytes, and
+// `retention.age` retention.ms. `cleanup`, `tombstone_age`, `timestamp_type` and `batch_bytes_max` become cleanup.policy,
+// delete.retention.ms, message.timestamp.type and max.message.bytes. `partitioner` is stored in Sluice's meta topic.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+// Each entry of `problems` in the JSON output has `text` and `hint`. Each entry of `tables` has these members:
+// - table, target: the names at the source and at the target.
+// - result; the counts rows, changed, missing, extra and undecided; and complete.
+// - differences: up to 1000 objects with kind, key and count. Key values are strings.
+// - skipped_columns: objects with name, problem and mismatch. `mismatch` is true if the target lacks the column, or if the sink writes
+//   another one whose name differs only in case.
+// - problem: text and hint if the comparison failed, or null.
+// - repair: only after a repair, the earlier result in `before`, and `copied` (keys or table) or a `problem`.
 #pragma once
 
 #include <string>

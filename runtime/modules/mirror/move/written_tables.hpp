@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds the tables that --finish compares again. The target's write counters include the sink's own writes.
+//
+// In a PostgreSQL target, --finish compares up to 64 MiB of tables, beginning with those written since the first comparison. A MySQL target
+// is not compared again, except for the tables that joined the copy after the first comparison.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Parsing, identity and compatibility of the schemas that the registry stores. The functions are pure and thread-safe.
+//
+// Like Confluent's registry, a check accepts these changes in the reader's JSON Schema: `format` may differ, a property with a `default`
+// may become required (except inside `not` and `if`), a `oneOf` may gain an overlapping branch, and `type` may differ where both schemas
+// have "connect.type": "bytes".
+//
+// If the reader's Avro union has a branch with the same full name as the writer's type, that branch must be able to read the type. A
+// Protobuf schema that is sent as a base64 descriptor loses options that its imports do not declare.
 #pragma once
 
 #include <cstdint>

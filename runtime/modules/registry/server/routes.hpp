@@ -1,4 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
+// Lists take `offset` and `limit`. S is a subject and V a version in these routes, which are followed by their parameters:
+// - GET /subjects: subjectPrefix, deleted, deletedOnly
+// - POST and DELETE /subjects/S: normalize, deleted, permanent
+// - GET and POST /subjects/S/versions: deleted, deletedOnly, normalize
+// - GET and DELETE /subjects/S/versions/V, and GET of its /schema and /referencedby: deleted, format=serialized, permanent
+// - GET /schemas: subjectPrefix, deleted, latestOnly
+// - GET /schemas/ids/ID, and its /schema, /subjects and /versions: format=serialized, deleted
+// - GET /schemas/types and /contexts
+// - POST /compatibility/subjects/S/versions, with or without /V: verbose, normalize
+// - GET, PUT and DELETE /config and /config/S: defaultToGlobal
+// - GET and PUT /mode and /mode/S, and DELETE /mode/S: defaultToGlobal, force
 #pragma once
 
 #include <memory>

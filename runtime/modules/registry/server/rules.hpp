@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Decides which change a request makes. The functions throw Refusal.
+//
+// After a restore or an import, the next id is the number of quarter seconds since the start of 2026. If the ids are already higher, they
+// skip a million. If a backup without schemas is restored without `[registry_api]`, ids start at 1 again.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // The stored state of a consumer group, and its limits.
+//
+// Only a member of the current generation can commit, or a client that assigns its own partitions while the group has no members. A static
+// member that restarts within its session timeout keeps its partitions, and a second process with its id fences the first.
+//
+// Beyond a limit, a client gets INVALID_SESSION_TIMEOUT, INVALID_GROUP_ID, INVALID_REQUEST for another name, OFFSET_METADATA_TOO_LARGE or
+// GROUP_MAX_SIZE_REACHED. A commit beyond the size of all groups gets INVALID_COMMIT_OFFSET_SIZE. A key that lacks one of the group's
+// streams gets GROUP_AUTHORIZATION_FAILED.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +23,7 @@
 
 namespace sluice::kafka_api {
 
-// docs/guides/consumer-groups.md lists the defaults.
+// docs/reference/kafka-api.md lists the defaults.
 struct GroupLimits {
   std::size_t groups = 10'000;
   std::size_t members = 1000;     // per group
