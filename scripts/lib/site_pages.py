@@ -103,8 +103,9 @@ def navigation() -> list[Entry]:
                 entries.append((title(page), folder(page)))
         return entries
 
-    # A post that the index recommends stays among the other posts.
-    listed -= {page for _, pages in tabs for page in pages if page.name != "README.md" and page.with_name("README.md") in listed}
+    # A post that the index recommends stays among the other posts, unless a tab consists of such posts.
+    posts = {page for page in listed if page.name != "README.md" and page.with_name("README.md") in listed}
+    listed -= posts - {page for _, pages in tabs if posts.issuperset(pages) for page in pages}
     return [("Overview", [HOME]), ("Contents", [INDEX]), *((heading, tab(take([page for page in pages if page in listed]))) for heading, pages in tabs)]
 
 

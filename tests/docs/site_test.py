@@ -48,6 +48,11 @@ class Site(unittest.TestCase):
         self.assertIn("<td><code>a|b</code></td>", self.page("docs/guide.html"))
         self.assertIn("answer", self.page("job.toml.html"))
 
+    def test_a_tab_of_posts_takes_them_out_of_the_blog(self):
+        done = self.build({"docs/README.md": "# Manual\n\n## Tutorials\n\n[A](posts/a.md)\n\n## Start\n\n[Guide](guide.md)\n\n## Blog\n\n[Posts](posts/README.md)\n"})
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(re.search(r'<link rel="next" href="(.*?)"', self.page("docs/posts/a.html"))[1], "../guide.html")
+
     def test_names_a_contributors_page_without_including_it(self):
         done = self.build({"docs/internals/log.md": "# Log\n\n## Segments\n", "docs/posts/a.md": "# A\n\n[The `log` format](../internals/log.md#segments)\n"})
         self.assertEqual(done.returncode, 0, done.stdout)
