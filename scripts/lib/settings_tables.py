@@ -18,7 +18,8 @@ HEADER = "| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n"
 SHARED_PAGE = "docs/reference/connector-settings.md"
 SHARED_LINE = f"It also has these [shared settings](../../../{SHARED_PAGE}#keys): "
 TABLE = re.compile(re.escape(HEADER) + rf"(?:\|.*\n)*(?:\n{re.escape(SHARED_LINE)}.*\n)?")
-EDITIONS = "../../../docs/reference/editions.md"
+EDITIONS = "../../../docs/guides/upgrading.md#older-defaults"
+DERIVED = "../../../docs/reference/job-file.md#derived-settings"
 
 Json = dict[str, Any]
 
@@ -71,7 +72,7 @@ def default_note(entry: Json, value: object, first_change: int) -> str:
     new = f"`{text(value)}`" + (f" in {named} mode" if named else "")
     edition = edition_of(entry)
     if entry.get("jobs_only"):
-        return f"{{}}; {new} in a [job]({EDITIONS}#job-files)" + (f" since edition {edition}" if edition > 2 else "")
+        return f"{{}}; {new} in a [job]({DERIVED})" + (f" since edition {edition}" if edition > 2 else "")
     if edition == 2:
         return f"{new}; {{}} in [edition 1]({EDITIONS})"
     return f"{new}; {'{}' if first_change == edition else 'differs'} before [edition {edition}]({EDITIONS})"
@@ -83,7 +84,7 @@ def default_notes(schema: Json) -> dict[str, str]:
     fragments = [fragment for part in (declaration, *declaration.get("variants", {}).values()) for kind in ("offers", "accepts")
                  for fragment in part.get(kind, {}).values()]
     derived = [key for fragment in fragments for key, _ in dotted(fragment.get("plugin_config", {}))]
-    notes = dict.fromkeys(derived + declaration.get("unique_names", []), f"{{}}; a [job]({EDITIONS}#job-files) derives it")
+    notes = dict.fromkeys(derived + declaration.get("unique_names", []), f"{{}}; a [job]({DERIVED}) derives it")
     first_changes: dict[str, int] = {}
     # Each key keeps the note of its last entry in this order: the newest edition, and within it the first entry of the declaration.
     for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: (edition_of(entry), "edition" in entry and "jobs_only" in entry)):

@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parents[2]
 NEWEST = re.search(r"kNewestEdition = (\d+);", (ROOT / "runtime/config/jobs/declaration.hpp").read_text(encoding="utf-8"))[1]
 PATTERNS = ("README.md", "docs/*.md", "connectors/*.md", "connectors/*/config.example.toml", "sdk/*.md", "sdk/*.toml", "templates/*.md",
             "templates/*.toml", "deploy/*", "scripts/quickstart.sh")
-ABOUT_OLDER_EDITIONS = ("docs/reference/editions.md", "docs/guides/upgrading.md", "docs/adr/")
+ABOUT_OLDER_EDITIONS = ("docs/guides/upgrading.md", "docs/adr/")
 
 
 def examples(name):
