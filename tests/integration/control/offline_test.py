@@ -49,6 +49,10 @@ class OfflineTest(unittest.TestCase):
         self.assertGreater(len(in_source), 45)
         self.assertEqual(in_source - known, set())
 
+    def test_the_list_of_codes_gives_one_sentence_for_each(self):
+        self.assertEqual([line for line in run("explain")[1].splitlines() if ". " in line], [])
+        self.assertTrue(any(". " in row["explanation"] for row in json.loads(run("explain", "--json")[1])["errors"]))
+
     def test_explain_one_and_an_unknown_one(self):
         code, out, _ = run("explain", "log.fenced")
         self.assertEqual(code, 0)
