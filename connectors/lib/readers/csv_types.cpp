@@ -40,6 +40,10 @@ bool is_boolean_word(std::string_view text) {
   return text == "true" || text == "false" || text == "True" || text == "False" || text == "TRUE" || text == "FALSE";
 }
 
+bool is_missing_word(std::string_view text) {
+  return text == "NA" || text == "N/A" || text == "n/a" || text == "#N/A" || text == "null" || text == "NULL";
+}
+
 std::string_view trim_cell(std::string_view cell) {
   const std::size_t first = cell.find_first_not_of(" \t");
   return first == std::string_view::npos ? std::string_view() : cell.substr(first, cell.find_last_not_of(" \t") - first + 1);

@@ -27,6 +27,8 @@ struct PlainNumber {
 // Accepts only the spellings that a database prints back unchanged, so not 007, +1, .5, 1e5 or -0.
 [[nodiscard]] std::optional<PlainNumber> read_plain_number(std::string_view text);
 [[nodiscard]] bool is_boolean_word(std::string_view text);
+// NA, N/A, null and their like.
+[[nodiscard]] bool is_missing_word(std::string_view text);
 // Removes the spaces and tabs at both ends.
 [[nodiscard]] std::string_view trim_cell(std::string_view cell);
 [[nodiscard]] bool has_filled(std::span<const CsvCell> cells);

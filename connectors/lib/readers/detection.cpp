@@ -125,6 +125,12 @@ Kind kind_by_extension(std::string_view extension, std::string_view text) {
 
 }  // namespace
 
+bool is_json_object(std::string_view head, std::string_view encoding) {
+  const std::string text = decode_text(head.substr(0, kTextSampleBytes), encoding);
+  const std::size_t start = text.find_first_not_of(kJsonBlanks);
+  return start != std::string::npos && text[start] == '{';
+}
+
 Kind detect_kind(const Sample& sample, Kind configured) {
   const std::string_view head = sample.head.substr(0, kDetectionWindowBytes);
   if (configured == Kind::kUnknown && head.starts_with(kAvroMagic)) return Kind::kAvro;
@@ -137,6 +143,7 @@ Kind detect_kind(const Sample& sample, Kind configured) {
   if (configured == Kind::kJson && head.size() > 10) return configured;
   if (!complete && !has_line && !sample.overlong) return Kind::kUnknown;
   if (configured != Kind::kUnknown) return configured;
+  if (sample.has_list && is_json_object(head, sample.encoding)) return Kind::kJson;
   const Kind kind = detect_text_kind(text, complete);
   return kind == Kind::kLines ? kind_by_extension(sample.extension, text) : kind;
 }

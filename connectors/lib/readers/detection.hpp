@@ -19,11 +19,14 @@ struct Sample {
   bool complete = false;            // none will follow
   bool overlong = false;            // the head is longer than a line may be
   std::string_view extension = {};  // in lower case, if the name of the input may decide
+  bool has_list = false;            // `array_field` is set, so an object is a document even on one line
 };
 
 [[nodiscard]] inline bool is_csv_extension(std::string_view extension) {
   return extension == ".csv" || extension == ".tsv" || extension == ".psv";
 }
+
+[[nodiscard]] bool is_json_object(std::string_view head, std::string_view encoding);
 
 // Returns kUnknown if more bytes are needed. Otherwise returns `configured`, unless that is kUnknown.
 // Throws ReadError for binary content and TextError for compressed content.

@@ -143,7 +143,7 @@ class JsonDecoder final : public Decoder {
     if (c == '[') {
       array_ = Array::kTopLevel;
       expect_ = Expect::kElement;
-    } else if (c == '{' && !options_.array_field.empty()) {
+    } else if (c == '{' && !options_.record_list().empty()) {
       expect_ = Expect::kMembers;
       found_field_ = false;
       depth_ = 1;

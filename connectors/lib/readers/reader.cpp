@@ -90,8 +90,8 @@ void Options::check() const {
   if (multiline.enabled() && !detects() && format != FileFormat::kLines && format != FileFormat::kContainer) {
     throw ConfigError("/multiline", "multiline needs format = \"lines\" or \"container\"");
   }
-  if (!array_field.empty() && format != FileFormat::kJsonValues)
-    throw ConfigError("/array_field", "array_field needs format = \"json_values\"");
+  if (!array_field.empty() && format != FileFormat::kJsonValues && format != FileFormat::kAuto)
+    throw ConfigError("/array_field", "array_field needs format = \"json_values\" or \"auto\"");
   if (format == FileFormat::kParquet) parquet::require_library();
 }
 
@@ -118,7 +118,8 @@ void Reader::choose(bool idle, bool complete) {
                         .idle = idle,
                         .complete = complete,
                         .overlong = overlong,
-                        .extension = extension},
+                        .extension = extension,
+                        .has_list = !options_.record_list().empty()},
                        configured);
     if (kind == Kind::kUnknown) return;
     if (configured == Kind::kUnknown && kind != Kind::kAvro && kind != Kind::kCsv && options_.multiline.enabled()) {

@@ -35,6 +35,7 @@ constexpr auto enum_names(LongLine) {
   return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
 }
 
+class InputList;
 class Plan;
 class PlannedValues;
 
@@ -44,11 +45,14 @@ struct Options {
   LongLine long_line = LongLine::kCut;
   MultilineRule multiline = {};
   CsvOptions csv = {};
-  std::string array_field = {};           // for kJsonValues: the member of each top-level object that holds the records
-  bool allows_binary = false;             // binary content is split at LF bytes like text
-  std::shared_ptr<const Plan> plan = {};  // decides the format, the layout and the columns of each input
-  bool has_line_setting = true;           // the user can change `lines.max_line_bytes`
+  std::string array_field = {};                // the member of each top-level JSON object that holds the records, or "."
+  bool allows_binary = false;                  // binary content is split at LF bytes like text
+  std::shared_ptr<const Plan> plan = {};       // decides the format, the layout and the columns of each input
+  bool has_line_setting = true;                // the user can change `lines.max_line_bytes`
+  std::shared_ptr<const InputList> list = {};  // null if all matching inputs are read
 
+  // Empty if the top-level values are the records.
+  [[nodiscard]] std::string_view record_list() const { return array_field == "." ? std::string_view() : array_field; }
   [[nodiscard]] bool detects() const { return format == FileFormat::kDetected || format == FileFormat::kAuto; }
   // Throws ConfigError, with pointers to the keys that both connectors use.
   void check() const;

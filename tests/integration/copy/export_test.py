@@ -109,7 +109,7 @@ class Exports(CopyCase):
             self.copy("t.csv", "out.csv", "--format", "jsonl", "--table", table, mode)
         self.assertEqual([len(list(self.root.glob(f"out.csv/{files}"))) for files in ("a/*", "b/*", "**/*.staged")], [3, 1, 0])
         (self.root / "out.csv/a/README").unlink()
-        self.assertIn("several tables", self.refusal("out.csv", WAREHOUSE, "--table", "a"))
+        self.assertEqual(self.copy("out.csv", WAREHOUSE, "--table", "a")["tables"], {"a": 2})
         self.assertEqual(self.copy("out.csv/**", WAREHOUSE)["rows"], 3)
 
 

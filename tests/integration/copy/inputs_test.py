@@ -2,14 +2,12 @@
 """The sources of a load besides ordinary files, and what the command says about a load."""
 import gzip
 import http.server
-import io
 import os
 import random
 import re
 import shlex
 import subprocess
 import threading
-import zipfile
 
 from tests.integration.copy.copy_case import SHOP, CopyCase
 from tests.support.command_line import PROGRAM, main
@@ -80,20 +78,17 @@ class Inputs(CopyCase):
             self.copy(name, SHOP, "--replace")
         self.assertEqual(len(self.tables()), len(names) + 2)
 
-    def test_a_workbook_is_refused_by_content(self):
-        book = io.BytesIO()
-        with zipfile.ZipFile(book, "w") as archive:
-            archive.writestr("[Content_Types].xml", "")
-        for name in ("book.xlsx", "book.csv"):
-            self.write(name, book.getvalue())
-            self.assertIn("save the sheet as CSV", self.refusal(name, SHOP))
+    def test_an_old_workbook_is_refused_by_content(self):
+        for name in ("book.xls", "book.csv"):
+            self.write(name, b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")
+            self.assertIn("save it as .xlsx or CSV", self.refusal(name, SHOP))
         self.assertIn("--spreadsheet", self.refusal(SHOP, "out.xlsx", code=2))
 
     def test_a_dry_run_shows_the_plan_that_the_load_follows(self):
-        self.write("Shop Orders.csv", "Order ID,Zip,Day,Amount\n1,10115,3/25/2026,1.5\n2,20095,4/1/2026,N/A\n")
+        self.write("Shop Orders.csv", "Order ID,Zip,Day,Amount\n1,10115,3/25/2026,1.5\n2,20095,4/1/2026,open\n")
         command = ("Shop Orders.csv", SHOP, "--snake-case", "--type", "zip=text")
         plan, _ = self.finish(self.start(*command, "--dry-run"))
-        self.assertRegex(plan, r'(?s)2 rows.*shop_orders.*order_id +int64.*zip +string.*day +date.*month.*amount +string.*"N/A" in line 3')
+        self.assertRegex(plan, r'(?s)2 rows.*shop_orders.*order_id +int64.*zip +string.*day +date.*month.*amount +string.*"open" in line 3')
         self.assertEqual((self.tables(), self.work_directories()), ([], []))
         self.assertEqual(self.finish(self.start(*command))[1] + "Nothing was copied.\n", plan)
         self.assertEqual(self.sql("SELECT pg_typeof(zip), day FROM shop_orders WHERE order_id = 2"), "text|2026-04-01")

@@ -69,7 +69,7 @@ class Commands(CopyCase):
         self.sql("CREATE OR REPLACE VIEW ratio AS SELECT 1 n")
         self.assertTrue(self.copy(*replace)["resumed"])
         self.assertNotIn("/staging/", str(minio.s3.list_objects_v2(Bucket="lake")))
-        self.assertIn("several tables", self.refusal("s3://lake/shop", WAREHOUSE))
+        self.assertEqual(self.copy("s3://lake/shop", "lake.db")["tables"], {"orders": 2, "ratio": 1})
         for number, entry in enumerate(minio.s3.list_objects_v2(Bucket="lake", Prefix="shop/orders/")["Contents"]):
             self.write(f"fetched/{number}.parquet", minio.s3.get_object(Bucket="lake", Key=entry["Key"])["Body"].read())
         script = f"import duckdb; print(duckdb.sql(\"FROM '{self.root}/fetched/*.parquet' ORDER BY id\").fetchall())"

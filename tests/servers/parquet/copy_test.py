@@ -78,7 +78,7 @@ class Copy(copy_case.CopyCase):
         for table, answer in (("a", (1, 2)), ("v", (50001, 25000))):
             self.assertEqual(duckdb.sql(f"SELECT count(*), max(id) FROM '{self.root}/lake/{table}/*.parquet'").fetchall(), [answer])
         self.assertEqual(list(self.root.glob("lake/**/*.staged")), [])
-        self.assertIn("several tables", self.refusal("lake", copy_case.WAREHOUSE))
+        self.assertEqual(self.copy("lake", copy_case.WAREHOUSE)["tables"], {"a": 1, "v": 50001})
 
     def test_a_resumed_copy_notices_deleted_files(self):
         self.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); CREATE TABLE empty (id int PRIMARY KEY);"

@@ -50,7 +50,8 @@ PlanColumn read_plan_column(JsonValue column) {
                        .is_iso = spelling["iso"].as_bool() == true,
                        .is_plain = spelling["plain"].as_bool() == true,
                        .is_base64 = spelling["base64"].as_bool() == true,
-                       .is_free_form = spelling["free_form"].as_bool() == true},
+                       .is_free_form = spelling["free_form"].as_bool() == true,
+                       .has_missing_words = spelling["missing"].as_bool() == true},
           .form = read_value_form(column["form"].text()),
           .original = std::string(column["original"].text()),
           .rejects_padded = column["rejects_padded"].as_bool() == true,
@@ -72,7 +73,8 @@ FileLayout read_file_layout(JsonValue layout) {
                   .cells_min = plan_number(layout, "cells_min", CsvParser::kFieldsMax),
                   .usual_cells = plan_number(layout, "usual_cells", CsvParser::kFieldsMax),
                   .names = plan_strings(layout["names"]),
-                  .header = plan_strings(layout["header"])}};
+                  .header = plan_strings(layout["header"])},
+          .array_field = std::string(layout["array_field"].text())};
 }
 
 std::string json_quoted(std::string_view text) {
@@ -94,16 +96,16 @@ std::string json_list(const std::vector<std::string>& texts) {
 }
 
 std::string ColumnSpelling::to_json() const {
-  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"plain":{},"base64":{},"free_form":{}}})",
-                     static_cast<int>(found), decimal_separator, date_orders, is_iso, is_plain, is_base64, is_free_form);
+  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"plain":{},"base64":{},"free_form":{},"missing":{}}})",
+                     static_cast<int>(found), decimal_separator, date_orders, is_iso, is_plain, is_base64, is_free_form, has_missing_words);
 }
 
 std::string FileLayout::to_json() const {
   return fmt::format(R"({{"format":{},"encoding":{},"bad_rows":{},"delimiter":{:d},"style":{},"padded":{},"crlf":{},"strict":{},)"
-                     R"("top_lines":{},"cells_min":{},"usual_cells":{},"names":{},"header":{}}})",
+                     R"("top_lines":{},"cells_min":{},"usual_cells":{},"names":{},"header":{}{}}})",
                      static_cast<int>(format), json_quoted(encoding), has_bad_rows, csv.delimiter, static_cast<int>(csv.style),
                      csv.is_padded, csv.keeps_crlf, csv.is_strict, csv.top_lines, csv.cells_min, csv.usual_cells, json_list(csv.names),
-                     json_list(csv.header));
+                     json_list(csv.header), array_field.empty() ? "" : ",\"array_field\":" + json_quoted(array_field));
 }
 
 Plan::Plan(std::string_view json, const Options& options) {
@@ -131,6 +133,7 @@ Plan::Plan(std::string_view json, const Options& options) {
     File added{read_file_layout(entry), options};
     added.options.format = added.layout.format;
     added.options.lines.encoding = added.layout.encoding;
+    if (!added.layout.array_field.empty()) added.options.array_field = added.layout.array_field;
     for (const std::string& name : added.layout.csv.names) {
       if (column(name) == nullptr) throw std::invalid_argument(fmt::format("the column {:?} is missing", name));
     }

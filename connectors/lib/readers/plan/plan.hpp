@@ -22,10 +22,11 @@ struct ColumnSpelling {
   TypeKind found = TypeKind::kString;  // the kind that the survey proposed
   char decimal_separator = '\0';       // '\0' if the values do not show it
   unsigned date_orders = kAnyOrder;
-  bool is_iso = false;        // every value is an ISO 8601 date or timestamp
-  bool is_plain = false;      // every value is a PlainNumber
-  bool is_base64 = false;     // every value is a JSON string in base64
-  bool is_free_form = false;  // nested or mixed JSON, for which a sink may know a better type
+  bool is_iso = false;             // every value is an ISO 8601 date or timestamp
+  bool is_plain = false;           // every value is a PlainNumber
+  bool is_base64 = false;          // every value is a JSON string in base64
+  bool is_free_form = false;       // nested or mixed JSON, for which a sink may know a better type
+  bool has_missing_words = false;  // a word such as NA is null among the numbers
 
   [[nodiscard]] std::string to_json() const;
 };
@@ -51,6 +52,7 @@ struct FileLayout {
   std::string encoding = {};
   bool has_bad_rows = false;
   CsvLayout csv = {};
+  std::string array_field = {};
 
   [[nodiscard]] std::string to_json() const;
 };

@@ -39,6 +39,7 @@ blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std
   const bool is_integer = values::is_integer_kind(column.type.kind);
   if (const auto plain = read_plain_number(text); plain && (plain->scale == 0 || (separator != ',' && !is_integer)))
     return {CellKind::kBare, text};
+  if (column.spelling.has_missing_words && is_missing_word(trim_cell(text))) return {};
   // MySQL's booleans are integers.
   if (column.spelling.found == TypeKind::kBool) return {CellKind::kBare, trim_cell(text).size() == 4 ? "1" : "0"};
   const std::optional<SpeltNumber> number = read_spelt_number(trim_cell(text), separator == ',' ? ',' : '.');

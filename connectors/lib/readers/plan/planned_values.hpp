@@ -7,6 +7,7 @@
 
 #include <sluice/json_document.hpp>
 
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
 
 namespace sluice::readers {
@@ -28,7 +29,8 @@ void append_json_cell(const blocks::Cell& cell, std::string& out);
 class PlannedValues {
  public:
   // `name` is the path or key of the input.
-  PlannedValues(const Plan& plan, std::string_view name) : plan_(plan), layout_(plan.file(name).layout), name_(name) {}
+  PlannedValues(const Plan& plan, std::string_view name)
+      : plan_(plan), layout_(plan.file(name).layout), name_(stable_path(plan.file(name).options.list.get(), std::string(name))) {}
 
   // As convert_scalar, for any column.
   [[nodiscard]] blocks::Cell convert(const PlanColumn& column, std::string_view text, std::string& scratch);

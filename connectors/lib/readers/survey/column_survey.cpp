@@ -158,11 +158,30 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
   } else if (has(kText) && !may_show_convention(text)) {
     return;
   } else if (const std::string_view trimmed = trim_cell(text); !add_spelt_number(trimmed, place)) {
-    if (!add_spelt_time(trimmed, place)) note(is_boolean_word(trimmed) ? kBoolean : kText, text, place);
+    if (!add_spelt_time(trimmed, place)) note(form_of_word(trimmed), text, place);
     note_padding();
     return;
   }
   note_size(text, place);
+}
+
+ColumnSurvey::Form ColumnSurvey::form_of_word(std::string_view text) const {
+  if (is_boolean_word(text)) return kBoolean;
+  if (allows_missing_words_ && is_missing_word(text)) return kMissing;
+  const bool is_clock =
+      is_sheet_ && text.size() >= 8 && text[2] == ':' && text[5] == ':' && read_spelt_time(fmt::format("2000-01-01 {}", text));
+  return is_clock ? kClock : kText;
+}
+
+ColumnSurvey ColumnSurvey::with_words_as_text() const {
+  ColumnSurvey other = *this;
+  other.forms_ = (forms_ & ~(1U << kMissing | 1U << kClock)) | 1U << kText;
+  other.examples_.clear();
+  for (Example each : examples_) {
+    if (each.form == kMissing || each.form == kClock) each.form = kText;
+    if (std::ranges::count(other.examples_, each.form, &Example::form) == 0) other.examples_.push_back(std::move(each));
+  }
+  return other;
 }
 
 void ColumnSurvey::note_size(std::string_view text, const Place& place) {
@@ -217,6 +236,7 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_separator(const Conventio
   char& separator = verdict.spelling.decimal_separator;
   separator = '.';
   if (!has(kNumber) || (has_json_value_ && !has_json_string_)) return std::nullopt;
+  if (has_stored_fraction_) return has(kComma) ? std::optional(kComma) : has(kEitherComma) ? std::optional(kEitherComma) : std::nullopt;
   if (options.decimal_separator != DecimalSeparator::kAuto) {
     if (options.decimal_separator == DecimalSeparator::kComma) separator = ',';
     const Form other = separator == '.' ? kComma : kPoint;
@@ -300,7 +320,8 @@ ColumnSurvey::Verdict ColumnSurvey::conclude_values(const Conventions& conventio
   const std::optional<Form> not_time = choose_order(conventions, options, verdict);
   std::vector<Form> kinds;
   for (const Example& each : examples_) {
-    if (conventions.keeps_type && (each.form == kEmpty || (each.form == kDate && has(kTimestamp)))) continue;
+    if (conventions.keeps_type && each.form == kEmpty) continue;
+    if ((conventions.keeps_type || is_sheet_) && each.form == kDate && has(kTimestamp)) continue;
     // Only text can tell a null from an empty string.
     if (each.form < kEmpty || (each.form == kEmpty && has_null_)) kinds.push_back(each.form);
   }
@@ -330,6 +351,14 @@ ColumnSurvey::Verdict ColumnSurvey::conclude_values(const Conventions& conventio
 
 ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, const CsvOptions& options) const {
   Verdict verdict = conclude_values(conventions, options);
+  if (forms_ == 1U << kClock && options.infer_types && !described_)
+    return {.type = {.kind = TypeKind::kTime, .scale = 6}, .spelling = {.found = TypeKind::kTime}};
+  if (has(kClock) || (has(kMissing) && !values::is_number_kind(verdict.type.kind)))
+    return with_words_as_text().conclude(conventions, options);
+  if (has(kMissing)) {
+    verdict.spelling.has_missing_words = true;
+    verdict.guess += fmt::format("{}\"{}\" is read as null", verdict.guess.empty() ? "" : "; ", example(kMissing).text);
+  }
   verdict.is_typed_by_option =
       verdict.type.kind != TypeKind::kString && ((has_null_word_ && !options.null_values.empty()) ||
                                                  conclude_values(conventions, {.infer_types = true}).type.kind == TypeKind::kString);
@@ -345,8 +374,8 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
   verdict.is_null = has_json_null_ && !has_json_string_ && !has_null_ && forms_ == 0 && !described_;
   verdict.spelling.is_free_form = verdict.spelling.is_free_form || verdict.is_null;
   verdict.spelling.found = verdict.type.kind;
-  verdict.spelling.is_plain =
-      values::is_number_kind(verdict.type.kind) && !described_ && !has(kUnusual) && verdict.spelling.decimal_separator == '.';
+  verdict.spelling.is_plain = values::is_number_kind(verdict.type.kind) && !described_ && !has(kUnusual) && !has(kMissing) &&
+                              verdict.spelling.decimal_separator == '.';
   return verdict;
 }
 

@@ -70,6 +70,9 @@ class ColumnSurvey {
     // These only give examples, and are not stored.
     kDecisive,  // 25/02/2026
     kPadded,    // 007
+    // These are text unless the other values allow more. A running connector never has them.
+    kMissing,  // NA
+    kClock,    // 13:30:00 in a sheet
   };
   struct Digits {
     int whole = 0;
@@ -118,6 +121,14 @@ class ColumnSurvey {
   void add(JsonValue value, const Place& place);
   // The type of the column in a Parquet or Avro file.
   void add(const Type& type);
+  // Lets a word such as NA be null, if all other cells are numbers.
+  void allow_missing_words() { allows_missing_words_ = true; }
+  // The cells that follow come from a sheet, which has times of day, and whose numbers need no guess.
+  void add_sheet(bool has_fraction) {
+    is_sheet_ = true;
+    has_stored_fraction_ = has_stored_fraction_ || has_fraction;
+  }
+  void add_stored_text(std::string_view text, const Place& place) { note(kText, text, place); }
   // Adds the findings of other cells. The examples lose their files, so the survey may then outlive its input.
   void merge(const Findings& other);
 
@@ -152,9 +163,14 @@ class ColumnSurvey {
   [[nodiscard]] std::optional<Form> choose_separator(const Conventions& conventions, const CsvOptions& options, Verdict& verdict) const;
   [[nodiscard]] std::optional<Form> choose_order(const Conventions& conventions, const CsvOptions& options, Verdict& verdict) const;
   [[nodiscard]] std::optional<Form> choose_number(const Conventions& conventions, const CsvOptions& options, Verdict& verdict) const;
+  [[nodiscard]] Form form_of_word(std::string_view text) const;
+  [[nodiscard]] ColumnSurvey with_words_as_text() const;
   [[nodiscard]] Verdict conclude_values(const Conventions& conventions, const CsvOptions& options) const;
 
   bool is_simple_;
+  bool allows_missing_words_ = false;
+  bool is_sheet_ = false;
+  bool has_stored_fraction_ = false;
   std::uint32_t forms_ = 0;
   bool has_null_ = false;
   bool has_null_word_ = false;

@@ -233,6 +233,13 @@ class HeaderSearch {
     return alike * 2 >= filled;
   }
 
+  [[nodiscard]] bool labels_dates(std::size_t index) const {
+    for (std::size_t column = 0; column < rows_[index].extent; ++column) {
+      if (rows_[index + 1].shape(column) == CellShape::kTime && sample_.is_label(index, column)) return true;
+    }
+    return false;
+  }
+
   [[nodiscard]] Role role_of(std::size_t index) const {
     const SampleRow& row = rows_[index];
     if (row.values == 0 || is_expected(index)) return Role::kHeader;
@@ -254,10 +261,10 @@ class HeaderSearch {
     const bool has_only_dates = static_cast<std::size_t>(std::ranges::count(row.shapes, CellShape::kTime)) == row.values;
     if (alike == 0 && (may_be_names || has_only_dates || names_years(row))) return Role::kHeader;
     if (labels > 0) {
-      // A word above numbers may stand for a missing one.
+      // One word above numbers may stand for a missing one, but hardly in the first column, or if the row's numbers fit no column.
       const bool is_scale = names_years(row) || (series.size() > 2 && is_counting && is_unique_series);
-      return may_be_names || is_scale || labels > 2 * row.values || (alike == 0 && years != 1 && labels > 1) ? Role::kHeader
-                                                                                                             : Role::kEither;
+      const bool is_decisive = labels > 1 || alike == 0 || sample_.is_label(index, 0) || labels_dates(index);
+      return may_be_names || is_scale || is_decisive ? Role::kHeader : Role::kEither;
     }
     if (has_recurring_word && alike * 2 >= row.values) return Role::kData;
     if (may_be_names)
@@ -338,6 +345,7 @@ class HeaderSearch {
 
   void use_no_header(std::size_t first, const std::vector<std::string>& names) {
     CsvLayout& layout = chosen_.layout;
+    chosen_.has_header = false;
     layout.names = names;
     layout.cells_min = names.size();
     layout.keeps_crlf = true;

@@ -23,6 +23,7 @@ struct ChosenLayout {
   CsvLayout layout = {};  // without names if the file has no rows
   std::vector<std::string> notes = {};
   std::vector<Choice> other_headers = {};  // for a row of another width
+  bool has_header = true;
 };
 
 // The delimiter and the quoting.

@@ -12,9 +12,12 @@
 #include "connectors/lib/readers/survey/csv_layout.hpp"
 #include "connectors/lib/readers/survey/first_row_header.hpp"
 #include "connectors/lib/readers/survey/line_batch.hpp"
+#include "connectors/lib/readers/survey/record_list.hpp"
 
 namespace sluice::readers {
 namespace {
+
+constexpr std::uint64_t kSampledJsonRows = 100;
 
 // The first bad row might be valid in one of these styles.
 struct DoubtfulQuoting : std::exception {
@@ -80,6 +83,7 @@ class FilePass final : private Consumer {
 
   // Finds the layout of a CSV file, and reads all of any other.
   void begin() {
+    if (input_.sheet) return begin_sheet();
     if (options_.format == FileFormat::kParquet ||
         (is_named_parquet(options_, input_.name) && input_.read(0, std::min<std::uint64_t>(4, input_.size)) == "PAR1")) {
       return read_parquet();
@@ -91,7 +95,7 @@ class FilePass final : private Consumer {
   // Returns false after the last row.
   bool read_rows() {
     try {
-      return csv_ && read_batches(*csv_);
+      return csv_ && !rules_.reads_sample && read_batches(*csv_);
     } catch (const Problem&) {
       if (!rules_.is_simple) throw;
     } catch (const std::system_error&) {
@@ -118,7 +122,11 @@ class FilePass final : private Consumer {
   void read_stream(InputBytes& bytes) {
     const bool is_auto = options_.format == FileFormat::kAuto;
     const auto detect = [&](std::string_view extension) {
-      return detect_kind({.head = bytes.head(), .encoding = options_.lines.encoding, .complete = true, .extension = extension},
+      return detect_kind({.head = bytes.head(),
+                          .encoding = options_.lines.encoding,
+                          .complete = true,
+                          .extension = extension,
+                          .has_list = !options_.record_list().empty()},
                          configured_kind(options_));
     };
     const bool is_raw = options_.allows_binary || (options_.lines.encoding == "binary" && options_.format != FileFormat::kCsv);
@@ -131,7 +139,10 @@ class FilePass final : private Consumer {
     if (!file_.is_tabular) return;
     const bool goes_by_content = is_auto && kind == Kind::kLines && !is_named_json() && extension_ != ".log";
     if (goes_by_content) kind = detect(".json");
-    if (kind == Kind::kJson || kind == Kind::kAvro) return read_records(bytes, kind);
+    if (kind == Kind::kAvro) return read_records(bytes, kind);
+    const bool may_be_document = kind == Kind::kJson || (is_auto && kind == Kind::kLines && (goes_by_content || extension_ == ".json"));
+    if (may_be_document && choose_record_list()) kind = Kind::kJson;
+    if (kind == Kind::kJson) return read_records(*bytes_, kind);
     InputLines& lines =
         lines_.emplace(bytes, options_, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
     const std::string head = kind == Kind::kLines ? decode_text(bytes.head(), options_.lines.encoding) : "";
@@ -145,6 +156,36 @@ class FilePass final : private Consumer {
       file_.is_tabular = false;
     }
   }
+
+  // Returns true if the rows are in a member of the document. The search moves the input's buffer, so the bytes start again.
+  bool choose_record_list() {
+    file_.layout.array_field = options_.record_list();
+    if (!options_.array_field.empty() || !is_json_object(bytes_->head(), options_.lines.encoding)) return false;
+    RecordList list = find_record_list(input_);
+    bytes_.emplace(input_);
+    if (!list.note.empty()) file_.notes.push_back(std::move(list.note));
+    file_.layout.array_field = std::move(list.member);
+    return !file_.layout.array_field.empty();
+  }
+
+  void begin_sheet() {
+    InputLines& lines = lines_.emplace(bytes_.emplace(input_), options_, /*guesses_encoding=*/false, /*skips_long_lines=*/false);
+    const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
+    const CsvLayout dialect{
+        .delimiter = '\t', .style = QuoteStyle::kEscapes, .keeps_crlf = false, .top_lines = std::max(options_.csv.header_line, 1U) - 1};
+    const LayoutQuestion question{head, lines.has_ended(), options_.csv, "", rules_.expected, dialect.style, /*is_declared_csv=*/true};
+    ChosenLayout chosen = choose_header(question, CsvSample(head, lines.has_ended(), dialect, options_.csv));
+    chosen.layout.is_padded = false;
+    file_.notes = input_.sheet->notes;
+    begin_rows(chosen);
+    for (std::size_t i = 0; i < std::min(csv_->surveys.size(), input_.sheet->columns.size()); ++i) {
+      const SheetFacts::Column& stored = input_.sheet->columns[i];
+      csv_->surveys[i].add_sheet(stored.has_fraction);
+      if (stored.text_row > chosen.layout.top_lines) csv_->surveys[i].add_stored_text(stored.text, {&input_.shown, stored.text_row});
+    }
+  }
+
+  [[nodiscard]] bool wants_rows() const { return file_.is_tabular && (!rules_.reads_sample || file_.rows < kSampledJsonRows); }
 
   void reject(const std::string& cause, std::vector<Choice> choices) {
     if (!rules_.keeps_bad_rows || assumed_.style) throw Problem(place_.line, cause, std::move(choices), /*of_one_row=*/true);
@@ -176,6 +217,7 @@ class FilePass final : private Consumer {
   void read_records(InputBytes& bytes, Kind kind) {
     Options options = options_;
     options.format = file_.layout.format = kind == Kind::kJson ? FileFormat::kJsonValues : FileFormat::kAvro;
+    options.array_field = file_.layout.array_field;
     Reader reader(options, input_.name);
     try {
       for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
@@ -204,11 +246,11 @@ class FilePass final : private Consumer {
       reject(fmt::format("row {} is not a JSON object", file_.rows + 1), {});
     }
     ++file_.rows;
-    return file_.is_tabular;
+    return wants_rows();
   }
 
   void read_json_lines(InputLines& lines) {
-    while (file_.is_tabular && lines.next()) {
+    while (wants_rows() && lines.next()) {
       if (trim_cell(lines.text).empty()) continue;
       place_.line = lines.number;
       ++file_.rows;
@@ -260,7 +302,8 @@ class FilePass final : private Consumer {
   void begin_rows(const ChosenLayout& chosen) {
     file_.layout.format = FileFormat::kCsv;
     const CsvLayout& layout = file_.layout.csv = chosen.layout;
-    note_dialect(layout);
+    file_.has_header = chosen.has_header;
+    if (!input_.sheet) note_dialect(layout);
     file_.notes.insert(file_.notes.end(), chosen.notes.begin(), chosen.notes.end());
     // The columns are added only afterwards, because the last ones may have neither a name nor a value.
     std::vector<ColumnSurvey> surveys(layout.names.size(), ColumnSurvey(rules_.is_simple));
@@ -269,6 +312,7 @@ class FilePass final : private Consumer {
       if (columns_.exact.contains(layout.names[i]) || (ignores_case && columns_.folded.contains(folded_name(layout.names[i]))))
         surveys[i] = columns_.surveys[columns_.index_of(layout.names[i], ignores_case)];
     }
+    if (!rules_.is_csv_only && options_.csv.null_values.empty()) std::ranges::for_each(surveys, &ColumnSurvey::allow_missing_words);
     csv_.emplace(chosen, std::move(surveys), options_.csv);
   }
 
@@ -382,6 +426,7 @@ class FilePass final : private Consumer {
   }
 
   void doubt_quoting(const RowSplitter& splitter, const CsvLayout& layout) const {
+    if (input_.sheet) return;
     if (!assumed_.doubts_quoting || file_.bad_rows > 0 || options_.csv.quoting != Quoting::kAuto || !options_.csv.escape.empty()) return;
     if (std::vector<QuoteStyle> styles = styles_for_row(splitter, layout); !styles.empty()) throw DoubtfulQuoting(std::move(styles));
   }
@@ -441,7 +486,8 @@ std::optional<SurveyedFile> FileSurvey::step() {
     SurveyedFile file = pass_->end();
     if (!file.is_tabular && assumed_.style) throw Problem(0, "this quoting gives no table");
     if (!file.is_tabular)
-      return SurveyedFile{.is_tabular = false, .rows = rules_.is_csv_only ? 0 : count_plain_records(input_, rules_.options)};
+      return SurveyedFile{.is_tabular = false,
+                          .rows = rules_.is_csv_only || rules_.reads_sample ? 0 : count_plain_records(input_, rules_.options)};
     columns_ = std::move(changed_);
     return file;
   } catch (const UnclearEncoding&) {

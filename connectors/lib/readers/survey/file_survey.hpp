@@ -28,6 +28,7 @@ struct SurveyRules {
   const Options& options;
   bool keeps_bad_rows;
   std::vector<std::string> expected;
+  bool reads_sample = false;  // only enough to name the columns
   // The remaining rules are for a running connector.
   bool is_csv_only = false;   // other input is not tabular, and is not read
   bool may_continue = false;  // an incomplete last row does not count
@@ -37,6 +38,7 @@ struct SurveyRules {
 struct SurveyedFile {
   FileLayout layout = {};
   bool is_tabular = true;
+  bool has_header = true;
   std::uint64_t rows = 0;  // with the bad ones
   std::uint64_t bad_rows = 0;
   std::uint64_t repeated_headers = 0;  // not among the rows

@@ -12,8 +12,8 @@
 #include <sluice/os/file_descriptor.hpp>
 #include <sluice/values/widening.hpp>
 
-#include "connectors/lib/readers/survey/exported_tables.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
+#include "connectors/lib/readers/survey/input_tables.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::readers {
@@ -49,9 +49,13 @@ class ProgressFile {
   std::chrono::steady_clock::time_point due_;
 };
 
+std::string stopped_survey(const Problem& problem, const std::string& file) {
+  return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem.to_json(file));
+}
+
 class TableSurvey {
  public:
-  explicit TableSurvey(SurveyRules rules) : rules_(std::move(rules)) {}
+  TableSurvey(SurveyRules rules, bool needs_columns) : rules_(std::move(rules)), needs_columns_(needs_columns) {}
 
   void add(const SurveyInput& input) {
     std::optional<SurveyedFile> result;
@@ -77,6 +81,11 @@ class TableSurvey {
   }
 
   [[nodiscard]] std::string result() && {
+    if (!not_tabular_.empty() && needs_columns_ && !columns_.names.empty()) {
+      const Choice exclude{"it is not a table", {"exclude=" + json_list({'*' + not_tabular_})}};
+      return stopped_survey(Problem(0, "it is not recognised as a table, unlike other files", {exclude, {"it is CSV", {"format=csv"}}}),
+                            not_tabular_);
+    }
     if (!not_tabular_.empty())
       return fmt::format(R"({{"rows":{},"bad_rows":0,"notes":[{}]}})", rows_,
                          json_quoted(not_tabular_ + " is not recognised as a table, so the input is read without a plan."));
@@ -139,6 +148,7 @@ class TableSurvey {
   }
 
   SurveyRules rules_;
+  bool needs_columns_;
   SurveyedColumns columns_;
   Conventions conventions_;
   std::vector<Note> notes_;
@@ -175,14 +185,23 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   const JsonValue given = document.parse(arguments);
   SurveyRules rules{options, given["bad_rows"].as_bool() == true || options.csv.keep_bad_rows, {}};
   for (const JsonValue name : given["expected"]) rules.expected.emplace_back(name.text());
-  std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0; });
-  std::ranges::sort(inputs, {}, &SurveyInput::shown);
-  if (const std::string text = given["one_table"].as_bool() == true ? find_several_tables(inputs) : ""; !text.empty())
-    return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{{"text":{},"choices":[]}}}})", json_quoted(text));
+  std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); });
+  // The sheets of a workbook keep their order.
+  std::ranges::sort(inputs, {}, [](const SurveyInput& input) {
+    const std::string_view shown = input.shown;
+    return std::pair(input.sheet_number > 0 ? shown.substr(0, shown.rfind('/')) : shown, input.sheet_number);
+  });
+  if (given["lists_tables"].as_bool() == true) {
+    try {
+      return list_tables(inputs, options, given["merges"].as_bool() == true);
+    } catch (const Problem& problem) {
+      return stopped_survey(problem, "the input");
+    }
+  }
   std::uint64_t total = 0;
   for (const SurveyInput& input : inputs) total += input.size;
   ProgressFile progress(std::string(given["progress_file"].text()), total);
-  TableSurvey table(std::move(rules));
+  TableSurvey table(std::move(rules), given["needs_columns"].as_bool() == true);
   std::uint64_t done = 0;
   for (SurveyInput& input : inputs) {
     input.read = [&, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
@@ -190,15 +209,12 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
       progress.report(done + offset);
       return read(offset, limit);
     };
-    const auto stopped = [&](const Problem& problem) {
-      return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem.to_json(input.shown));
-    };
     try {
       table.add(input);
     } catch (const Problem& problem) {
-      return stopped(problem);
+      return stopped_survey(problem, input.shown);
     } catch (const std::runtime_error& error) {
-      return stopped(Problem(0, error.what()));
+      return stopped_survey(Problem(0, error.what()), input.shown);
     }
     done += input.size;
   }

@@ -11,6 +11,7 @@
 
 #include "connectors/lib/parquet/file_reader.hpp"
 #include "connectors/lib/readers/decompressor.hpp"
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/survey/legacy_text.hpp"
 
 namespace sluice::readers {
@@ -25,6 +26,14 @@ struct SurveyInput {
   std::function<std::string_view(std::uint64_t offset, std::uint64_t limit)> read = {};
   std::vector<parquet::PartitionColumn> partitions = {};
   Compression compression = Compression::kAuto;  // the setting
+  std::shared_ptr<const SheetFacts> sheet = {};
+  std::string path = {};     // as the source lists it
+  bool is_unpacked = false;  // `name` and `path` are temporary, and only `shown` identifies it in every run
+  // These are for the list of tables.
+  std::string unreadable = {};   // why a file was not unpacked
+  std::size_t sheet_number = 0;  // rises within a workbook
+  bool is_only_sheet = false;    // its workbook shows no other one
+  bool is_hidden = false;
 };
 
 class InputBytes {

@@ -61,7 +61,8 @@ TailOptions tail_options(const FileSourceConfig& config) {
                               .long_line = config.long_line,
                               .multiline = readers::MultilineRule(config.multiline),
                               .csv = config.csv,
-                              .array_field = config.array_field};
+                              .array_field = config.array_field,
+                              .list = config.list};
   scan.check();
   const std::optional<Duration> wait = parse_duration(config.partial_line_wait);
   if (!wait && config.partial_line_wait != "never") {
@@ -127,10 +128,13 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("detect_format", &FileSourceConfig::detect_format, true,
              "With lines as the format, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
-             "For `json_values`: the member of each top-level object whose array holds the records.");
+             "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");
   b.optional("plan_file", &FileSourceConfig::plan_file, "", "Set by `sluice copy`: a file with the layout and the columns of its input.");
   b.path("plan_file");
+  b.optional("list_file", &FileSourceConfig::list_file, "", "Set by `sluice copy`: a file that lists which of the matching files to read.");
+  b.path("list_file");
+  b.normalize([](FileSourceConfig& config) { config.list = readers::InputList::load(config.list_file); });
 }
 
 void FileSourceConfig::validate() const {
@@ -176,7 +180,7 @@ void FileSource::open(std::optional<std::string_view> state) {
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
   for (const auto& [id, file] : listing.files) {
-    options_.tail.partition_types->observe(file.path);
+    options_.tail.partition_types->observe(readers::stable_path(config_.list.get(), file.path));
     if (::faccessat(AT_FDCWD, file.path.c_str(), R_OK, AT_EACCESS) == 0 || errno == ENOENT) continue;
     conditions.add_unreadable(file.path, fmt::format("cannot open {}: {}", file.path, std::generic_category().message(errno)));
   }

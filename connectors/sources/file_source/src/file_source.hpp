@@ -44,6 +44,8 @@ struct FileSourceConfig {
   readers::CsvOptions csv;
   std::string array_field;
   std::string plan_file;
+  std::string list_file;
+  std::shared_ptr<const readers::InputList> list;
   Size max_line_bytes;
   readers::LongLine long_line = readers::LongLine::kCut;
   Duration rotated_wait{0};

@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <system_error>
 
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 
 namespace sluice::file_source {
@@ -67,6 +68,10 @@ Listing PathPatterns::list() const {
 }
 
 void PathPatterns::add_file(const Glob& glob, const std::string& path, const FileStatus& status, Listing& listing, Found& found) const {
+  if (reading_.list && reading_.list->find(path) == nullptr) {
+    found.file = true;
+    return;
+  }
   const bool is_parquet = readers::is_named_parquet(reading_, path);
   if (parquet::is_hidden(path, is_parquet, glob.components())) return;
   found.file = true;
@@ -95,7 +100,7 @@ void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std
   try {
     FileStatus status;
     if (!status_of_path(rooted, status)) return;
-    if (status.regular && glob.is_match(states) && !is_excluded(path)) add_file(glob, path, status, listing, found);
+    if (status.regular && glob.is_match(states) && (reading_.list || !is_excluded(path))) add_file(glob, path, status, listing, found);
     if (!status.directory || !glob.expects_more(states)) return;
     if (glob.expects_file(states)) {
       found.directory = true;

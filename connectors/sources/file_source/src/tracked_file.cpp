@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <system_error>
 
+#include "connectors/lib/readers/input_list.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -36,7 +38,7 @@ TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const Ta
       status_(found.status),
       quiet_since_ns_(now.monotonic_ns),
       matched_(found.matched) {
-  options_.partition_types->observe(path_);
+  options_.partition_types->observe(readers::stable_path(options_.scan.list.get(), path_));
   content_.release_buffers();
 }
 
@@ -130,8 +132,9 @@ ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
     // The file has changed since the others were surveyed.
     if (needs_survey()) return ScanResult::kMore;
     if (!scanner_)
-      scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, &csv_table_,
-                                                 options_.partition_types->columns_of(path_));
+      scanner_ =
+          std::make_unique<RecordScanner>(content_, options_.scan, position_.point, &csv_table_,
+                                          options_.partition_types->columns_of(readers::stable_path(options_.scan.list.get(), path_)));
     const TrackedFilePtr next = successor_.lock();
     const bool has_next = next && next->state_ != State::kRetired && !next->scanner_;
     Flush flush = due_flush(now);

@@ -164,7 +164,33 @@ TEST(Survey, ReadsNumbersAsProgramsPrintThem) {
   EXPECT_EQ(typed_as(column_of({"100.000", "1,5"}, ';')), "decimal(38,1) 100000 1.5");
   for (const char* code : {"007", "12E3", "+49", "1,2", "192.168.100.200"})
     EXPECT_EQ(typed_as(column_of({"5", code})), fmt::format(R"(string "5" "{}")", code));
-  EXPECT_THAT(column_of({"5", "N/A"}).survey(), HasSubstr(R"("forced_by":{"text":"N/A","file":"t.csv","line":3})"));
+  EXPECT_THAT(column_of({"5", "open"}).survey(), HasSubstr(R"("forced_by":{"text":"open","file":"t.csv","line":3})"));
+}
+
+TEST(Survey, AWordForAMissingValueIsNullOnlyAmongNumbers) {
+  EXPECT_EQ(typed_as(column_of({"NA", "5", "#N/A", "1,234.5", " null"})), "decimal(38,1) null 5 null 1234.5 null");
+  EXPECT_EQ(typed_as(column_of({"5", "NA"}), "string"), R"(string "5" "NA")");
+  for (const char* other : {"NO", "007", "2026-03-01", "true", "NA"})
+    EXPECT_EQ(typed_as(column_of({"NA", other})), fmt::format(R"(string "NA" "{}")", other));
+  Surveying input = column_of({"5", "NA"});
+  input.csv.null_values = {"-"};
+  EXPECT_THAT(input.survey(), HasSubstr(R"("forced_by":{"text":"NA")"));
+}
+
+TEST(Survey, MostBytesDecideTheEncoding) {
+  const auto in_legacy_bytes = [](const char* cells) { return loaded({fmt::format("v,k\n{},1\n", cells)}); };
+  EXPECT_EQ(in_legacy_bytes("\x84Gr\xF6\xDF"
+                            "e\x93 in m\xB2 f\xFCr M\xFCller\xB4s"),
+            "v:„Größe“ in m² für Müller´s,k:1");
+  // Czech, Polish, Hungarian, Turkish, and German from DOS and from a Mac.
+  for (const char* cell : {"d\xECl\xE1n\xED m\xE1 b\xEDl\xE9", "Krak\xF3w g\xF3ra by\xB3", "\xE9v v\xE1ros \xFAt k\xF6z els\xF5",
+                           "g\xFCn \xF6n \xE7ok k\xFDz", "K\x94ln M\x84rz", "K\x9Aln M\x8Arz"})
+    EXPECT_THAT(in_legacy_bytes(cell), HasSubstr("encoding=windows-1250")) << cell;
+}
+
+TEST(Survey, AWordAboveDatesOrNumbersDecidesTheHeader) {
+  EXPECT_EQ(loaded({"period,area,0,1,2\n2026-01-01,N,5,6,7\n"}), "period:2026-01-01,area:N,0:5,1:6,2:7");
+  EXPECT_EQ(loaded({"depth,10,25\n1.5,7,8\n"}), "depth:1.5,10:7,25:8");
 }
 
 TEST(Survey, NeverGuessesAThousandsSeparatorSilently) {

@@ -8,6 +8,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/parquet/data_set.hpp"
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 
 namespace sluice::s3 {
@@ -20,7 +21,10 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "`rescan` and `modified` find every new or replaced object; `ascending` finds only keys after the last one read.");
   b.optional("start_from", &SourceSettings::start_from, QueueStart::kEarliest, "`latest` skips the objects that exist at the first start.");
   b.optional("start_time", &SourceSettings::start_time, "", "RFC 3339 time. Skip objects with an earlier `LastModified`.");
-  b.normalize([](SourceSettings& settings) { settings.start_time_us = rfc3339_to_us(settings.start_time).value_or(0); });
+  b.normalize([](SourceSettings& settings) {
+    settings.start_time_us = rfc3339_to_us(settings.start_time).value_or(0);
+    settings.list = readers::InputList::load(settings.list_file);
+  });
   bind_gaps(b);
   b.optional("scan_interval", &SourceSettings::scan_interval, std::chrono::seconds(30), {Duration{10}, std::chrono::hours(24)},
              "Pause between listings.");
@@ -35,12 +39,14 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("detect_format", &SourceSettings::detect_format, true,
              "With `text` or `json`, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
-             "For `json_values`: the member of each top-level object whose array holds the records.");
+             "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
   b.optional("encoding", &SourceSettings::encoding, "auto",
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
   b.optional("plan_file", &SourceSettings::plan_file, "", "Set by `sluice copy`: a file with the layout and the columns of its input.");
   b.path("plan_file");
+  b.optional("list_file", &SourceSettings::list_file, "", "Set by `sluice copy`: a file that lists which of the matching objects to read.");
+  b.path("list_file");
   b.required<std::string>("bucket", &SourceSettings::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
   bind_client(b);
 }
@@ -80,7 +86,7 @@ Format SourceSettings::line_format() const {
 
 bool SourceSettings::selects(const ObjectInfo& object) const {
   if (object.size == 0 || (object.modified_us != 0 && object.modified_us < start_time_us)) return false;
-  if (excludes(object.key)) return false;
+  if (excludes(object.key) || (list && list->find(object.key) == nullptr)) return false;
   // The prefix spells out every name that begins inside it.
   std::size_t start = prefix.size();
   if (!prefix.empty() && !prefix.ends_with('/')) start = std::min(object.key.find('/', start), object.key.size());

@@ -54,6 +54,8 @@ struct SourceSettings : ClientSettings, GapSettings {
   std::string array_field{};
   std::string encoding{};
   std::string plan_file{};
+  std::string list_file{};
+  std::shared_ptr<const readers::InputList> list{};
 
   static void bind(Binding<SourceSettings>& b);
   void validate() const;

@@ -3,6 +3,7 @@
 
 #include <sluice/retry_call.hpp>
 
+#include "connectors/lib/readers/decoder.hpp"
 #include "s3_source.hpp"
 
 namespace sluice::s3 {
@@ -31,11 +32,19 @@ std::string S3Source::act_detached(const Config& settings, Context& context, con
                         .read = [&, object](std::uint64_t offset, std::uint64_t limit) -> std::string_view {
                           with_retries([&] { range = client.read(object, offset, limit); });
                           return range;
-                        }});
+                        },
+                        .path = object.key});
     }
     token = std::move(page.next_token);
   } while (!token.empty());
-  for (readers::SurveyInput& input : inputs) input.partitions = partition_types.columns_of(input.name);
+  for (readers::SurveyInput& input : inputs) {
+    input.partitions = partition_types.columns_of(input.name);
+    // Skipping such an object would lose its tables.
+    const std::string extension = readers::format_extension(input.name);
+    if (extension != ".zip" && !extension.starts_with(".xls")) continue;
+    throw FatalError("s3.unreadable", fmt::format("{} is an archive or a workbook, which is read only from a local file", input.shown),
+                     {.hint = "Download it and copy that file, or add it to `exclude`."});
+  }
   return readers::survey(std::move(inputs), settings.reader_options(), request.arguments, context.stop());
 }
 

@@ -33,6 +33,7 @@ std::string copy_command_line(const CopyOptions& options) {
   for (const auto& [flag, is_set] : {std::pair{" --replace", options.replace},
                                      {" --append", options.append},
                                      {" --upsert", options.upsert},
+                                     {" --one-table", options.one_table},
                                      {" --snake-case", options.snake_case},
                                      {" --spreadsheet", options.spreadsheet},
                                      {" --dry-run", options.dry_run}}) {

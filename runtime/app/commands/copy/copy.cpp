@@ -15,6 +15,7 @@
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
+#include "runtime/app/commands/copy/table_loads.hpp"
 #include "runtime/base/printable.hpp"
 
 namespace sluice::app {
@@ -58,11 +59,38 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
   return ExitCode::kOk;
 }
 
+// Narrows the job to the files of its table. Returns the exit code if the command has ended, as it has after loading several tables.
+Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJob& job, const WorkDirectory& work,
+                                                  const AssignedTable& assigned) {
+  if (!assigned.table.is_null()) {
+    read_only_table(job, assigned.table, assigned.list_file);
+    job.input.directory = assigned.list_file.parent_path();
+    return std::nullopt;
+  }
+  if (job.source.is_spooled) SLUICE_CHECK(spool_input(console, work, job));
+  boost::json::value listing;
+  SLUICE_CHECK(run_with_signals_blocked([&]() -> Result<void> {
+    SLUICE_TRY(listing, list_input_tables(console, job, work));
+    return {};
+  }));
+  Result<InputTables> tables = choose_input_tables(console, job, work, listing);
+  if (!tables) {
+    const ExitCode code = console.report(tables.error());
+    return tables.error().is(Errc::kInvalidArgument) ? ExitCode::kUsage : code;
+  }
+  TableLoads loads(console, job, work);
+  SLUICE_CHECK(run_with_signals_blocked([&] { return loads.prepare(*std::move(tables)); }));
+  if (!loads.is_needed()) return std::nullopt;
+  SLUICE_TRY(const ExitCode code, loads.run());
+  return code;
+}
+
 }  // namespace
 
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
+  SLUICE_TRY(const AssignedTable assigned, take_assigned_table());
   const config::Environment environment = config::process_environment();
-  Result<CopyJob> job = make_copy_job(options, environment);
+  Result<CopyJob> job = make_copy_job(assigned.table.is_null() ? options : options_for_table(options, assigned.table), environment);
   Result<void> usable = job ? check_move_options(*job) : Result<void>(fail(job.error()));
   if (usable) usable = check_load_options(*job);
   if (!usable) {
@@ -80,9 +108,9 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
     const ExitCode code = console.report(work.error());
     return work.error().is(CopyErrc::kRunning) ? ExitCode::kLocked : code;
   }
-  if (const auto spooled = job->source.is_spooled ? spool_input(console, **work, *job) : Result<void>(); !spooled) {
+  if (const auto ended = settle_copy_input(console, *job, **work, assigned); !ended || *ended) {
     (*work)->remove_if_unused();
-    return fail(spooled.error());
+    return ended ? Result<ExitCode>(**ended) : fail(ended.error());
   }
   CopyRun run(console, *job, **work);
   std::optional<ExitCode> ended;

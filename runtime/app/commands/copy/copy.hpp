@@ -20,6 +20,7 @@ struct CopyOptions {
   bool append = false;
   bool upsert = false;
   bool new_files = false;
+  bool one_table = false;
   std::string file_column{};
   std::vector<std::string> key{};
   std::vector<std::string> types{};  // COLUMN=TYPE

@@ -120,7 +120,11 @@ JobEnd file_source_end(const CopyJob& job) {
   JobEnd end{.plugin = is_local ? "file_source" : "s3_source", .plugin_config = job.source.settings};
   json::object& settings = end.plugin_config;
   const std::string format = job.destination.is_database() ? job.options.format : "";
-  settings["format"] = format.empty() ? "auto" : format != "jsonl" ? format : is_local ? "lines" : "json";
+  settings["format"] = format.empty()      ? "auto"
+                       : format == "json"  ? "json_values"
+                       : format != "jsonl" ? format
+                       : is_local          ? "lines"
+                                           : "json";
   settings["csv"] = format.empty() || format == "csv" ? json::value(json::object{{"infer_types", true}}) : json::value();
   if (is_local) {
     std::vector<std::string> patterns(job.paths.size());

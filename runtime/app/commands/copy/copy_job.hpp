@@ -13,6 +13,14 @@
 
 namespace sluice::app {
 
+// What choose_input_tables() or a parent has found out about a job's files.
+struct CopyInput {
+  bool lacks_name = false;            // the job's `table` is a placeholder, unless the input has several tables
+  bool is_named_by_file = false;      // the user has not spelt the name in `options.tables`
+  boost::json::object report{};       // as in InputTables
+  std::filesystem::path directory{};  // of a child; see table_loads.hpp
+};
+
 struct CopyJob {
   CopyOptions options{};
   CopyAddress source{};
@@ -25,6 +33,7 @@ struct CopyJob {
   bool reads_sqlite = false;  // the source is kLocal, and has no `paths`
   JobRequest request{};       // the job as --save writes it
 
+  CopyInput input{};
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
   [[nodiscard]] bool reads_files_once() const { return !source.is_database() && !reads_sqlite && !options.follow; }

@@ -14,6 +14,7 @@
 #include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/staged_table.hpp"
+#include "runtime/app/commands/copy/table_loads.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
@@ -120,7 +121,7 @@ Result<void> CopyRun::show_plan() {
     (shown["notes"].is_array() ? shown["notes"].get_array() : shown["notes"].emplace_array()).emplace_back(note);
     text += printable(note) + "\n";
   }
-  state_.console.print_result(json::object{{"dry_run", true}, {"plan", shown}}, text + "Nothing was copied.\n");
+  print_copy_result(state_.console, job, json::object{{"dry_run", true}, {"plan", shown}}, text + "Nothing was copied.\n");
   return {};
 }
 
@@ -155,7 +156,7 @@ ExitCode CopyRun::publish(CopyOutcome outcome) {
                       {"warnings", json::value_from(warnings)}};
   if (!state_.attempt.plan.is_null()) result["plan"] = state_.attempt.plan;
   result.insert(summary->details.begin(), summary->details.end());
-  console.print_result(result, summary->text);
+  print_copy_result(console, state_.job, result, summary->text);
   std::fflush(stdout);
   const Result<void> released = publication_->release();
   state_.work.remove_if_unused();

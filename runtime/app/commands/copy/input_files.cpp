@@ -17,6 +17,7 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/advice.hpp"
+#include "runtime/app/commands/copy/table_name.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -57,15 +58,13 @@ bool has_workbook_name(const std::string& path) {
 std::string_view unsupported_content(const std::string& file) {
   std::string head(2048, '\0');
   std::ifstream(file, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
-  const bool is_zip = head.starts_with("PK\x03\x04");
-  if (head.starts_with("\xD0\xCF\x11\xE0") ||
-      (is_zip && (has_workbook_name(file) || head.contains("[Content_Types].xml") || head.contains("xl/"))))
-    return "Excel and OpenDocument workbooks are not supported; save the sheet as CSV first";
-  if (is_zip) return "it is a ZIP archive; unpack it first";
+  // Other documents of Office, and Thumbs.db, have this signature too.
+  if (head.starts_with("\xD0\xCF\x11\xE0") && (has_workbook_name(file) || without_data_extension(file) != file))
+    return "it is an old .xls workbook, or has a password; save it as .xlsx or CSV, without a password";
   if (file.ends_with(".xz") || file.ends_with(".bz2")) return "only gzip and zstd are supported; decompress it first";
   head.erase(0, head.find_first_not_of(" \t\r\n"));
   const bool is_page = head.starts_with("<!DOCTYPE html") || head.starts_with("<!doctype html") || head.starts_with("<html");
-  return is_page && !file.ends_with(".html") ? "it is a web page; download the raw file instead" : "";
+  return is_page && !file.ends_with(".html") && !file.ends_with(".htm") ? "it is a web page; download the raw file instead" : "";
 }
 
 Result<std::string> describe_input_file(const std::string& file) {
@@ -112,6 +111,12 @@ std::string input_pattern(const std::string& path) {
   while (!fs::exists(existing, ignored) && existing.has_relative_path()) existing = existing.parent_path();
   const std::string pattern = literal_pattern(existing.string()) + path.substr(existing.string().size());
   return pattern.ends_with("/**") ? pattern + "/*" : pattern;
+}
+
+bool is_zip_file(const std::string& file) {
+  std::string head(4, '\0');
+  std::ifstream(file, std::ios::binary).read(head.data(), std::ssize(head));
+  return head == "PK\x03\x04" || head == "PK\x05\x06" || head == "PK\x07\x08";
 }
 
 Result<void> check_not_a_workbook(const std::string& destination) {

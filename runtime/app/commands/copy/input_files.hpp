@@ -19,6 +19,9 @@ namespace sluice::app {
 // A digest of the names, inodes, sizes and modification times of the files. Fails if a path has no file, or one cannot be copied.
 [[nodiscard]] Result<std::string> input_digest(const std::vector<std::string>& paths);
 
+// An Excel workbook is one too.
+[[nodiscard]] bool is_zip_file(const std::string& file);
+
 // Refuses the name of an Excel or OpenDocument file as the destination, unless it is an existing directory.
 [[nodiscard]] Result<void> check_not_a_workbook(const std::string& destination);
 

@@ -41,7 +41,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   const json::object arguments{{"bad_rows", !job.options.bad_rows.empty()},
                                {"progress_file", progress_file.string()},
                                {"expected", expected},
-                               {"one_table", job.paths.size() <= 1 && !job.source.shown.contains('*')}};
+                               {"needs_columns", job.is_sql_load()}};
   SLUICE_TRY(json::value survey, endpoints.act(endpoints.source(), "source", "survey", arguments));
   // Only a SQL database takes --bad-rows, which the error would suggest.
   if (!job.is_sql_load() && value_field(survey, "problem").is_object()) survey.at("problem").as_object().erase("is_bad_row");

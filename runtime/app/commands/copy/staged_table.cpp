@@ -83,7 +83,8 @@ bool StagedTable::adopt() {
 Result<json::object> StagedTable::describe() {
   SLUICE_CHECK(endpoints_.check_source());
   const auto names_table = [](const std::string& setting) { return setting.starts_with("table="); };
-  const bool is_named = !job_.options.tables.empty() || std::ranges::any_of(job_.options.destination_settings, names_table);
+  const bool is_named =
+      (!job_.options.tables.empty() && !job_.input.is_named_by_file) || std::ranges::any_of(job_.options.destination_settings, names_table);
   SLUICE_TRY(const json::value table, step("describe", {{"is_named", is_named}}));
   return table_ = table.as_object();
 }

@@ -38,7 +38,7 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
   const auto option = [&](const char* name, auto& value, const char* text) {
     return command->add_option(name, value, text)->group(group)->allow_extra_args(false);
   };
-  option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated");
+  option("--table", copy.tables, "The table that files go to, or one of the source's tables or sheets; may be repeated");
   option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
       ->check(CLI::IsMember({"csv", "json", "jsonl", "parquet"}));
   CLI::Option* follow = flag("--follow", copy.follow, "Keep copying changes or new files until SIGTERM or Ctrl-C");
@@ -57,6 +57,7 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
       option("--type", copy.types, "The type of a new column, such as zip=text, or a rule for --with-schema; may be repeated");
   CLI::Option* key = option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated");
   CLI::Option* snake_case = flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores");
+  flag("--one-table", copy.one_table, "Load all files and sheets into one table, even if their columns differ");
   CLI::Option* file_column = option("--file-column", copy.file_column, "Store the name of each row's file in this column");
   CLI::Option* bad_rows = option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others");
 

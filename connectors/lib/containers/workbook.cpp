@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/containers/workbook.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <set>
+
+#include "connectors/lib/containers/container_error.hpp"
+#include "connectors/lib/containers/sheet.hpp"
+#include "connectors/lib/readers/survey/problem.hpp"
+
+namespace sluice::containers {
+namespace {
+
+// Of sheets, relationships and number formats.
+constexpr std::size_t kWorkbookEntriesMax = 100'000;
+
+void check_entries(std::size_t count) {
+  if (count > kWorkbookEntriesMax) throw ContainerError("it has more than 100,000 sheets, parts or number formats");
+}
+
+// The parts that one part refers to.
+class Relationships final : public XmlHandler {
+ public:
+  struct Target {
+    std::string type;  // the last word of its URI, which is the same in strict and transitional files
+    std::string part;
+  };
+
+  // `source` is empty for the package itself.
+  Relationships(ZipArchive& archive, const std::string& source) : directory_(source.substr(0, source.rfind('/') + 1)) {
+    if (const auto* const part = archive.find(fmt::format("{}_rels/{}.rels", directory_, readers::without_directory(source))))
+      read_xml_part(archive, *part, *this);
+  }
+
+  void open(std::string_view name, const XmlAttributes& attributes) override {
+    if (name != "Relationship") return;
+    std::string target(attributes["Target"]);
+    std::ranges::replace(target, '\\', '/');
+    const std::filesystem::path part = (std::filesystem::path("/" + directory_) / target).lexically_normal().relative_path();
+    by_id.emplace(attributes["Id"], Target{readers::without_directory(std::string(attributes["Type"])), part.string()});
+    check_entries(by_id.size());
+  }
+
+  [[nodiscard]] std::string part_of_type(std::string_view type, const std::string& usual) const {
+    const auto found = std::ranges::find(by_id, type, [](const auto& entry) { return std::string_view(entry.second.type); });
+    return found != by_id.end() ? found->second.part : usual;
+  }
+
+  std::map<std::string, Target> by_id;
+
+ private:
+  std::string directory_;
+};
+
+struct SheetList final : XmlHandler {
+  struct Sheet {
+    std::string name;
+    std::string id;
+    bool is_hidden;
+  };
+
+  void open(std::string_view name, const XmlAttributes& attributes) override {
+    if (name == "workbookPr" && (attributes["date1904"] == "1" || attributes["date1904"] == "true")) counts_from_1904 = true;
+    if (name != "sheet") return;
+    sheets.push_back({std::string(attributes["name"]), std::string(attributes["id"]), attributes["state"].ends_with("idden")});
+    std::ranges::replace(sheets.back().name, '/', '_');
+    check_entries(sheets.size());
+  }
+
+  std::vector<Sheet> sheets;
+  bool counts_from_1904 = false;
+};
+
+// Conditional formats and named styles have elements of the same names, which no cell refers to.
+struct StyleList final : XmlHandler {
+  void open(std::string_view name, const XmlAttributes& attributes) override {
+    if (name == "numFmts" || name == "cellXfs") list = name;
+    const std::uint64_t id = read_index(attributes["numFmtId"]).value_or(0);
+    if (list == "numFmts" && name == "numFmt") formats[id] = role_of_format(attributes["formatCode"]);
+    if (list == "cellXfs" && name == "xf") styles.push_back(formats.contains(id) ? formats[id] : role_of_builtin_format(id));
+    check_entries(formats.size());
+  }
+
+  void close(std::string_view name) override {
+    if (name == list) list.clear();
+  }
+
+  std::string list;
+  std::map<std::uint64_t, NumberRole> formats;
+  std::vector<NumberRole> styles;
+};
+
+const ZipArchive::Member& required_part(const ZipArchive& archive, const std::string& name) {
+  const ZipArchive::Member* const part = archive.find(name);
+  if (part == nullptr) throw ContainerError(fmt::format("the workbook lacks its part {}", name));
+  return *part;
+}
+
+}  // namespace
+
+std::string find_main_part(ZipArchive& archive) {
+  constexpr const char* kUsual = "xl/workbook.xml";
+  return Relationships(archive, "").part_of_type("officeDocument", archive.find(kUsual) != nullptr ? kUsual : "");
+}
+
+void unpack_workbook(ZipArchive& archive, const std::string& main_part, const std::string& shown, Workspace& space,
+                     std::vector<readers::SurveyInput>& inputs) {
+  SheetList book;
+  read_xml_part(archive, required_part(archive, main_part), book);
+  const Relationships related(archive, main_part);
+  StyleList styles;
+  if (const auto* const part = archive.find(related.part_of_type("styles", "xl/styles.xml"))) read_xml_part(archive, *part, styles);
+  CellContext context{SharedStrings(space.directory), std::move(styles.styles), book.counts_from_1904};
+  if (const auto* const part = archive.find(related.part_of_type("sharedStrings", "xl/sharedStrings.xml")))
+    read_xml_part(archive, *part, context.strings);
+  std::vector<readers::SurveyInput> sheets;
+  std::set<std::uint64_t> parts;
+  std::set<std::string> names;
+  for (const SheetList::Sheet& sheet : book.sheets) {
+    const auto target = related.by_id.find(sheet.id);
+    // Excel lists a module of macros as a hidden sheet without a part.
+    if (target == related.by_id.end() ? sheet.is_hidden : target->second.type != "worksheet") continue;
+    if (target == related.by_id.end()) throw ContainerError(fmt::format("the workbook has no part for the sheet {:?}", sheet.name));
+    const ZipArchive::Member& part = required_part(archive, target->second.part);
+    if (!parts.insert(part.index).second || !names.insert(sheet.name).second)
+      throw ContainerError(fmt::format("the workbook lists the sheet {:?} twice", sheet.name));
+    std::optional<readers::SurveyInput> input = unpack_sheet(archive, part, context, fmt::format("{}/{}", shown, sheet.name), space);
+    if (input) sheets.emplace_back(std::move(*input)).is_hidden = sheet.is_hidden;
+  }
+  const bool shows_one = std::ranges::count(sheets, false, &readers::SurveyInput::is_hidden) == 1;
+  for (readers::SurveyInput& sheet : sheets) {
+    sheet.sheet_number = inputs.size() + 1;
+    sheet.is_only_sheet = shows_one && !sheet.is_hidden;
+    inputs.push_back(std::move(sheet));
+  }
+}
+
+}  // namespace sluice::containers

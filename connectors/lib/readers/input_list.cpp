@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/input_list.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <fstream>
+#include <sstream>
+
+#include <sluice/utf8.hpp>
+
+#include "connectors/lib/readers/plan/plan.hpp"
+
+namespace sluice::readers {
+namespace {
+
+std::shared_ptr<const SheetFacts> read_sheet_facts(JsonValue sheet) {
+  if (!sheet.exists()) return nullptr;
+  auto facts = std::make_shared<SheetFacts>();
+  for (const JsonValue column : sheet["columns"]) {
+    facts->columns.push_back({.text_row = static_cast<std::uint64_t>(column["row"].as_int64().value_or(0)),
+                              .text = std::string(column["text"].text()),
+                              .has_fraction = column["fraction"].as_bool() == true});
+  }
+  for (const JsonValue note : sheet["notes"]) facts->notes.emplace_back(note.text());
+  return facts;
+}
+
+}  // namespace
+
+std::string SheetFacts::to_json() const {
+  std::vector<std::string> entries(columns.size());
+  std::ranges::transform(columns, entries.begin(), [](const Column& column) {
+    return fmt::format(R"({{"row":{},"text":{},"fraction":{}}})", column.text_row, json_quoted(column.text), column.has_fraction);
+  });
+  return fmt::format(R"({{"columns":[{}],"notes":{}}})", fmt::join(entries, ","), json_list(notes));
+}
+
+std::shared_ptr<const InputList> InputList::load(const std::string& path) {
+  if (path.empty()) return nullptr;
+  const std::ifstream file(path);
+  std::ostringstream json;
+  if (!(json << file.rdbuf())) throw ConfigError("/list_file", fmt::format("{} is missing, empty or not readable", path));
+  auto list = std::make_shared<InputList>();
+  try {
+    JsonDocument document;
+    for (const JsonValue entry : document.parse(json.view())["files"]) {
+      const std::string_view name = entry["is_unpacked"].as_bool() == true ? entry["name"].text() : "";
+      list->entries_.emplace(entry["path"].text(), Entry{std::string(name), read_sheet_facts(entry["sheet"])});
+    }
+  } catch (const RecordError& error) {
+    throw ConfigError("/list_file", fmt::format("{} is not a valid list: {}", path, error.what()));
+  }
+  return list;
+}
+
+const InputList::Entry* InputList::find(std::string_view path) const {
+  const auto found = entries_.find(encoded_path(path));
+  return found == entries_.end() ? nullptr : &found->second;
+}
+
+std::string encoded_path(std::string_view path) {
+  std::string encoded;
+  while (!path.empty()) {
+    const std::size_t size = path.front() == '%' ? 0 : utf8_character_bytes(path);
+    size == 0 ? encoded += fmt::format("%{:02X}", static_cast<unsigned char>(path.front())) : encoded += path.substr(0, size);
+    path.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return encoded;
+}
+
+std::string stable_path(const InputList* list, const std::string& path) {
+  const InputList::Entry* const entry = list != nullptr ? list->find(path) : nullptr;
+  return entry == nullptr || entry->name.empty() ? path : entry->name;
+}
+
+}  // namespace sluice::readers
