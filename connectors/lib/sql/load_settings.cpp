@@ -21,6 +21,16 @@ std::optional<std::int64_t> start_of_load(std::string_view table) {
   return std::stoll(std::string(id.substr(0, 8)), nullptr, 16);
 }
 
+LedgerSettings ledger_settings_of(JsonValue ledger) {
+  return {.directory = std::string(ledger["directory"].text()),
+          .entries_max = static_cast<std::uint64_t>(ledger["entries_max"].as_int64().value_or(0)),
+          .is_required = ledger["is_required"].as_bool() == true,
+          .has_files = ledger["has_files"].as_bool() == true,
+          .skips_files = ledger["skips_files"].as_bool() == true,
+          .forgets = ledger["forgets"].as_bool() == true,
+          .last_entry = static_cast<std::uint64_t>(ledger["last_entry"].as_int64().value_or(0))};
+}
+
 LoadSettings load_settings_of(JsonValue root) {
   constexpr auto kModes = std::to_array<std::string_view>({"create", "append", "replace", "upsert"});
   const auto* const mode = std::ranges::find(kModes, root["mode"].text());
@@ -29,7 +39,8 @@ LoadSettings load_settings_of(JsonValue root) {
                     .mode = static_cast<LoadMode>(mode - kModes.begin()),
                     .retype = root["retype"].as_bool().value_or(false),
                     .resumed = root["resumed"].as_bool().value_or(false),
-                    .direct = root["direct"].as_bool().value_or(false)};
+                    .direct = root["direct"].as_bool().value_or(false),
+                    .ledger = ledger_settings_of(root["ledger"])};
   for (const JsonValue name : root["key"]) load.key.emplace_back(name.text());
   for (const JsonValue column : root["columns"]) {
     load.columns.push_back({.name = std::string(column["name"].text()),

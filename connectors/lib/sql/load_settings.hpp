@@ -27,6 +27,17 @@ struct LoadColumn {
   bool retype = false;
 };
 
+// How a load uses the table that remembers its files.
+struct LedgerSettings {
+  std::string directory = {};     // has the lists that the sink and the survey exchange
+  std::uint64_t entries_max = 0;  // for the step `describe`
+  bool is_required = false;       // the load fails if it cannot record its files, or if another load has recorded one of them
+  bool has_files = false;         // the survey has listed them
+  bool skips_files = false;       // the survey has relied on the entries
+  bool forgets = false;           // the table was empty, so the entries up to `last_entry` are deleted
+  std::uint64_t last_entry = 0;   // as `describe` has returned it
+};
+
 struct LoadSettings {
   bool is_set = false;
   LoadMode mode = LoadMode::kCreate;
@@ -35,11 +46,14 @@ struct LoadSettings {
   bool retype = false;
   bool resumed = false;
   bool direct = false;
+  LedgerSettings ledger = {};
 
   // An empty text is no load. Throws ConfigError.
   [[nodiscard]] static LoadSettings parse(std::string_view json);
   // Whether the column's strings are the server's own text. For a JSON column, they are then documents.
   [[nodiscard]] bool sends_text(std::string_view column) const;
+  // Whether none of the table's earlier rows remain.
+  [[nodiscard]] bool starts_empty() const { return mode == LoadMode::kCreate || mode == LoadMode::kReplace; }
   [[nodiscard]] bool has_plan() const { return !columns.empty(); }
   [[nodiscard]] bool is_staged() const { return is_set && !direct; }
 };

@@ -28,9 +28,12 @@ std::string loaded_table_json(const LoadedTable& table) {
                                      load_json_text(column.name), load_json_text(format_type(column.type)), load_json_text(column.native),
                                      column.required, column.generated, column.widens));
   }
-  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"may_hide_references":{},"key":[{}],"columns":[{}]}})",
+  const std::string known =
+      table.known ? fmt::format(R"({{"files":{},"last_entry":{}}})", table.known->files, table.known->last_entry) : "null";
+  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"may_hide_references":{},"key":[{}],"columns":[{}],)"
+                     R"("known":{}}})",
                      load_json_text(table.name), table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours,
-                     table.may_hide_references, key, columns);
+                     table.may_hide_references, key, columns, known);
 }
 
 std::string folded_table_name(std::string_view name, bool folds_separators) {

@@ -10,6 +10,7 @@
 
 #include <sluice/compare/actions.hpp>
 
+#include "connectors/lib/sql/file_ledger.hpp"
 #include "connectors/lib/sql/load_settings.hpp"
 
 namespace sluice::sql {
@@ -34,6 +35,7 @@ struct LoadedTable {
   bool may_hide_references = false;  // the user cannot see every foreign key to it
   std::vector<std::string> key = {};
   std::vector<Column> columns = {};
+  std::optional<FileLedger::Known> known = FileLedger::Known();  // nothing if the user may not use the ledger
 };
 
 enum class LoadState : std::uint8_t { kNone, kStaged, kPublished, kUnknown };

@@ -16,7 +16,18 @@ namespace sluice::sql {
 LoadedTable ServerLoad::describe(bool is_named) {
   LoadedTable table = read(matching_table_name(table_names(), target_, is_named));
   if (table.exists) table.has_rows = has_rows(table.name);
+  if (load_.ledger.entries_max == 0) return table;
+  const LedgerAccess access = open_ledger(/*creates=*/load_.ledger.is_required);
+  if (access == LedgerAccess::kUsable) table.known = ledger(table.name).export_entries(load_.ledger);
+  if (access == LedgerAccess::kDenied) table.known.reset();
   return table;
+}
+
+bool ServerLoad::uses_ledger() {
+  if (!load_.ledger.has_files && !load_.starts_empty()) return false;
+  if (open_ledger(/*creates=*/load_.ledger.has_files) == LedgerAccess::kUsable) return true;
+  if (load_.ledger.is_required) refuse_load(fmt::format("this user may not use the table {}", kLedgerTable), "Run the command again.");
+  return false;
 }
 
 void ServerLoad::forget() {

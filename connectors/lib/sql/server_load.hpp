@@ -28,6 +28,7 @@ class ServerLoad : public LoadSteps {
     bool is_key = false;
   };
   using Plan = std::vector<Planned>;
+  enum class LedgerAccess : std::uint8_t { kUsable, kMissing, kDenied };
 
   ServerLoad(const LoadSettings& load, std::string target, std::string_view connector, char name_quote)
       : load_(load), target_(std::move(target)), staging_(staging_name(connector)), name_quote_(name_quote) {}
@@ -41,6 +42,9 @@ class ServerLoad : public LoadSteps {
   virtual void lock(const std::string& table) = 0;
   // The name under which the session writes a field.
   [[nodiscard]] virtual std::string column_name(const LoadedTable& table, const std::string& field) const = 0;
+  // Call it outside a transaction.
+  [[nodiscard]] virtual LedgerAccess open_ledger(bool creates) = 0;
+  [[nodiscard]] virtual FileLedger ledger(const std::string& table) = 0;
 
   [[nodiscard]] const LoadSettings& load() const { return load_; }
   [[nodiscard]] const std::string& target() const { return target_; }
@@ -50,6 +54,8 @@ class ServerLoad : public LoadSteps {
   // Also has the columns that the staging table has gained. Throws if the target no longer matches it.
   [[nodiscard]] Plan plan_for(const LoadedTable& table, const LoadedTable& staged) const;
   void drop_abandoned();
+  // Whether the load must update the ledger, which it creates if it has files to record. Call it outside a transaction.
+  [[nodiscard]] bool uses_ledger();
   // Throws if the mode needs an empty table.
   void check_may_fill(const LoadedTable& table);
   [[noreturn]] void refuse_cascade(std::string_view child) const;

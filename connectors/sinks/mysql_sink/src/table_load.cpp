@@ -151,7 +151,7 @@ bool TableLoad::create_marker() {
 }
 
 bool TableLoad::wants_direct(const Plan& plan) {
-  if (!load().direct || load().retype) return false;
+  if (!load().direct || swaps_table()) return false;
   const Table table(sql_, target());
   Table::Key key;
   for (const Planned& column : key_of(plan)) key.insert(table.find(column.name));
@@ -254,6 +254,39 @@ void TableLoad::check_can_swap() {
                    "Keep a column's type with --type COLUMN=TYPE, or alter the table.");
 }
 
+TableLoad::LedgerAccess TableLoad::open_ledger(bool creates) {
+  const std::string name = quote_name(sql::kLedgerTable);
+  try {
+    sql_.query_together({fmt::format("INSERT INTO {0} SELECT * FROM {0} WHERE 0", name), fmt::format("DELETE FROM {} WHERE 0", name)});
+    return LedgerAccess::kUsable;
+  } catch (const mysql::ServerError& error) {
+    if (is_passing_fault(error)) throw;
+    if (error.number() != ER_NO_SUCH_TABLE) return LedgerAccess::kDenied;
+  }
+  // A user who may not create the marker might create a ledger that it cannot use.
+  if (!creates || (!load().ledger.is_required && !exists(staging("_done")))) return LedgerAccess::kMissing;
+  try {
+    mysql::create_private_table(
+        sql_, {.name = sql::kLedgerTable, .definitions = sql::kLedgerColumns, .primary_key = sql::kLedgerKey, .is_shared = true});
+  } catch (const mysql::ServerError& error) {
+    if (is_passing_fault(error)) throw;
+    return LedgerAccess::kDenied;
+  }
+  return open_ledger(/*creates=*/false);
+}
+
+sql::FileLedger TableLoad::ledger(const std::string& table) {
+  return {.name = quote_name(sql::kLedgerTable),
+          .target = table,
+          .select = [this](const std::string& query) { return sql_.query(query); },
+          .literal = [this](std::string_view text) { return sql_.literal(text); }};
+}
+
+std::vector<std::string> TableLoad::ledger_changes(const LoadedTable& table) {
+  if (!uses_ledger()) return {};
+  return ledger(target()).statements(load().ledger, load().starts_empty() || !table.exists);
+}
+
 bool TableLoad::begin() {
   lock(staging());
   drop_abandoned();
@@ -261,14 +294,14 @@ bool TableLoad::begin() {
   const Plan plan = plan_for(table);
   if (table.exists && load().mode == LoadMode::kReplace) check_references();
   const bool can_stage = create_marker();
-  if (load().retype) check_can_swap();
+  if (swaps_table()) check_can_swap();
   if (!can_stage || plan.empty() || (table.exists && wants_direct(plan))) return false;
   try {
     create_staging(table, plan);
     return true;
   } catch (const mysql::ServerError& error) {
     // A default or check may refer to a column that the input lacks, and a row may have no room for its number.
-    if (!table.exists || load().retype || is_passing_fault(error)) throw;
+    if (!table.exists || swaps_table() || is_passing_fault(error)) throw;
     return false;
   }
 }
@@ -281,8 +314,9 @@ LoadState TableLoad::status(std::string_view /*token*/) {
   return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
 }
 
-void TableLoad::open_target() {
+void TableLoad::open_target(const std::vector<std::string>& ledger_changes) {
   sql_.query("BEGIN");
+  if (!ledger_changes.empty()) sql_.query_together(ledger_changes);
   if (exists(staging("_done"))) sql_.query(fmt::format("INSERT INTO {} VALUES (1)", quote_name(staging("_done"))));
   if (load().mode != LoadMode::kReplace || !exists(target()) || !has_rows(target()).value_or(true)) return;
   // The server checks a foreign key after each row, so it would not delete a parent before its child.
@@ -335,16 +369,30 @@ void TableLoad::publish_by_rename(const LoadedTable& table, const Plan& plan, bo
     sql_.query(fmt::format("INSERT INTO {0} ({1}) SELECT {1} FROM {2} s ORDER BY {3}{4}", quote_name(complete), list(plan),
                            quote_name(staging()), sql::kLoadOrder, merges ? " ON DUPLICATE KEY UPDATE " + list(plan, "{0} = s.{0}") : ""));
   }
-  mark_as_ours(complete);
+  if (!table.exists || table.is_ours) mark_as_ours(complete);
+  // RENAME cannot share a transaction. The entries of a missing table mean nothing, so they can precede it. An existing table must never
+  // have the entries of the other, so it has none in between.
+  std::vector<std::string> changes = ledger_changes(table);
+  const auto is_deletion = [](const std::string& statement) { return statement.starts_with("DELETE"); };
+  const auto later = table.exists ? std::ranges::find_if_not(changes, is_deletion) : changes.end();
+  const auto commit = [&](std::vector<std::string> statements) {
+    if (statements.empty()) return;
+    statements.insert(statements.begin(), "BEGIN");
+    statements.emplace_back("COMMIT");
+    sql_.query_together(statements);
+  };
+  commit({changes.begin(), later});
   const std::string retire = table.exists ? fmt::format("{} TO {}, ", quote_name(target()), quote_name(staging("_old"))) : "";
   sql_.query(fmt::format("RENAME TABLE {}{} TO {}, {} TO {}", retire, quote_name(complete), quote_name(target()),
                          quote_name(staging("_done")), quote_name(staging("_renamed"))));
+  commit({later, changes.end()});
 }
 
 void TableLoad::publish_in_place(const LoadedTable& table, const Plan& plan, bool in_order) {
+  const std::vector<std::string> changes = ledger_changes(table);
   alter(target(), table, plan);
   try {
-    open_target();
+    open_target(changes);
     copy_rows(plan, in_order);
   } catch (const mysql::ServerError&) {
     sql_.query("ROLLBACK");
@@ -367,7 +415,7 @@ void TableLoad::publish(std::uint64_t rows) {
     check_may_fill(table);
     const Plan plan = plan_for(table, staged);
     sql::check_loaded_rows(std::stoull(sql_.query("SELECT count(*) FROM " + quote_name(staging())).at(0).at(0)), rows);
-    if (table.exists && !load().retype) return publish_in_place(table, plan, is_ordered(staged));
+    if (table.exists && !swaps_table()) return publish_in_place(table, plan, is_ordered(staged));
     publish_by_rename(table, plan, is_ordered(staged));
   } catch (const mysql::ServerError& error) {
     if (is_passing_fault(error)) throw;
@@ -382,9 +430,10 @@ void TableLoad::begin_direct() {
     lock(target());
     const LoadedTable table = read(target());
     check_may_fill(table);
+    const std::vector<std::string> changes = ledger_changes(table);
     // Without a plan, the session creates a missing table.
     if (load().has_plan()) table.exists ? alter(target(), table, plan_for(table)) : create(target(), plan_for(table));
-    open_target();
+    open_target(changes);
   } catch (const OutcomeError& error) {
     sql::refuse_load(error.what(), error.outcome().hint);
   }

@@ -28,6 +28,8 @@ class TableLoad final : public sql::ServerLoad {
   void drop(const std::string& table) override { sql_.query("DROP TABLE IF EXISTS " + quote_name(table)); }
   void lock(const std::string& table) override;
   [[nodiscard]] std::string column_name(const sql::LoadedTable& table, const std::string& field) const override;
+  [[nodiscard]] LedgerAccess open_ledger(bool creates) override;
+  [[nodiscard]] sql::FileLedger ledger(const std::string& table) override;
 
  private:
   [[nodiscard]] bool exists(const std::string& table);
@@ -44,9 +46,13 @@ class TableLoad final : public sql::ServerLoad {
   // Throws if a foreign key would pass a DELETE on. Returns whether only the target's own rows refer to it.
   bool check_references();
   [[nodiscard]] bool may_have_hidden_references(const std::string& table);
+  // Whether the load retypes columns by replacing the table.
+  [[nodiscard]] bool swaps_table() const { return load().retype && load().mode == sql::LoadMode::kReplace; }
   void check_can_swap();
-  // Begins the transaction, marks the load in it, and deletes the rows that it replaces.
-  void open_target();
+  // The statements that update the ledger, if the load uses it.
+  [[nodiscard]] std::vector<std::string> ledger_changes(const sql::LoadedTable& table);
+  // Begins the transaction, marks the load and its files in it, and deletes the rows that it replaces.
+  void open_target(const std::vector<std::string>& ledger_changes);
   void copy_rows(const Plan& plan, bool in_order);
   void publish_by_rename(const sql::LoadedTable& table, const Plan& plan, bool in_order);
   void publish_in_place(const sql::LoadedTable& table, const Plan& plan, bool in_order);

@@ -5,6 +5,7 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sluice/change/fingerprint.hpp>
 
@@ -49,6 +50,13 @@ constexpr const char* kUnindexedSelfReferences = R"(
       AND greatest(pg_relation_size(c.oid), (SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid))) > 256 * 1024
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indpred IS NULL
                         AND (indkey::int2[])[0:cardinality(conkey) - 1] @> conkey))";
+
+// Whether the user may use the ledger, which is null if it is missing, and whether the user may create it, which is null without its
+// schema.
+constexpr const char* kLedgerPrivileges = R"(
+    SELECT has_table_privilege(t, 'SELECT') AND has_table_privilege(t, 'INSERT') AND has_table_privilege(t, 'DELETE'),
+      has_schema_privilege(to_regnamespace($2), 'CREATE')
+    FROM to_regclass($1) t)";
 
 // For a lookup of each row. The statistics do not describe a table that this transaction fills or empties.
 constexpr const char* kPreferIndexes = "SET LOCAL enable_seqscan = off; SET LOCAL jit = off";
@@ -194,6 +202,46 @@ bool TableLoad::secure_staging(std::string_view suffix) {
   if (holds(table, "EXISTS (SELECT FROM aclexplode(relacl) WHERE grantee <> relowner AND privilege_type <> 'SELECT')")) return false;
   make_private(sql_, qualified(table));
   return true;
+}
+
+TableLoad::LedgerAccess TableLoad::open_ledger(bool creates) {
+  const Rows found = sql_.query(kLedgerPrivileges, {qualified(sql::kLedgerTable), quote(schema_)});
+  if (!found.is_null(0, 0)) return found.flag(0, 0) ? LedgerAccess::kUsable : LedgerAccess::kDenied;
+  if (!found.is_null(0, 1) && !found.flag(0, 1)) return LedgerAccess::kDenied;
+  // A subscriber would stop at the new table.
+  if (!creates || found.is_null(0, 1) || (!load().ledger.is_required && publishes_new_tables())) return LedgerAccess::kMissing;
+  try {
+    create_private_table(sql_, qualified(sql::kLedgerTable), fmt::format("({}, PRIMARY KEY ({}))", sql::kLedgerColumns, sql::kLedgerKey),
+                         PrivateKind::kShared);
+  } catch (const SqlError& error) {
+    if (is_passing_fault(error)) throw;
+    return LedgerAccess::kDenied;
+  }
+  return LedgerAccess::kUsable;
+}
+
+sql::FileLedger TableLoad::ledger(const std::string& table) {
+  const auto select = [this](const std::string& query) {
+    const Rows rows = sql_.query(query);
+    sql::FileLedger::Rows texts(static_cast<std::size_t>(rows.size()));
+    for (int i = 0; i < rows.size(); ++i) {
+      for (int column = 0; column < PQnfields(rows.get()); ++column) texts[static_cast<std::size_t>(i)].push_back(rows.text(i, column));
+    }
+    return texts;
+  };
+  return {.name = qualified(sql::kLedgerTable), .target = table, .select = select, .literal = string_literal};
+}
+
+void TableLoad::record_files(const LoadedTable& table) {
+  const std::vector<std::string> statements = ledger(target()).statements(load().ledger, load().starts_empty() || !table.exists);
+  if (statements.empty()) return;
+  try {
+    sql_.query(fmt::format("SAVEPOINT sluice_files; {}; RELEASE sluice_files", fmt::join(statements, "; ")));
+  } catch (const SqlError& error) {
+    // For example, the database's encoding lacks a character of a file's name.
+    if (load().ledger.is_required || is_passing_fault(error)) throw;
+    sql_.query("ROLLBACK TO sluice_files");
+  }
 }
 
 bool TableLoad::begin() {
@@ -348,7 +396,9 @@ void TableLoad::copy_rows(const Plan& plan, bool in_order) {
 void TableLoad::publish(std::uint64_t rows) {
   if (status("") == LoadState::kPublished) return;
   try {
+    const bool records_files = uses_ledger();
     const LoadedTable table = open_target();
+    if (records_files) record_files(table);
     const LoadedTable staged = read(staging());
     const Plan plan = plan_for(table, staged);
     const bool is_copied = table.exists || is_ordered(staged);
@@ -375,7 +425,9 @@ void TableLoad::publish(std::uint64_t rows) {
 std::string TableLoad::begin_direct() {
   try {
     lock(staging());
+    const bool records_files = uses_ledger();
     const LoadedTable table = open_target();
+    if (records_files) record_files(table);
     // Without a plan, the session creates a missing table.
     if (table.exists || load().has_plan()) prepare_target(table, plan_for(table));
     if (load().mode == LoadMode::kUpsert) sql_.query(kPreferIndexes);

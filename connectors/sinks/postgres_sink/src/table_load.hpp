@@ -27,6 +27,8 @@ class TableLoad final : public sql::ServerLoad {
   void drop(const std::string& table) override { sql_.query("DROP TABLE IF EXISTS " + qualified(table)); }
   void lock(const std::string& table) override;
   [[nodiscard]] std::string column_name(const sql::LoadedTable& table, const std::string& field) const override;
+  [[nodiscard]] LedgerAccess open_ledger(bool creates) override;
+  [[nodiscard]] sql::FileLedger ledger(const std::string& table) override;
 
  private:
   [[nodiscard]] std::string qualified(const std::string& table) const { return quote(schema_) + '.' + quote(table); }
@@ -52,6 +54,7 @@ class TableLoad final : public sql::ServerLoad {
   [[nodiscard]] bool delete_rows();
   void alter_column(const Planned& column, const Type& type);
   void copy_rows(const Plan& plan, bool in_order);
+  void record_files(const sql::LoadedTable& table);
 
   Connection& sql_;
   const bool is_native_;

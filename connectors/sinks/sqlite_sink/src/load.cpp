@@ -79,7 +79,42 @@ sql::LoadedTable Load::describe(bool is_named) {
                                  .generated = column.generated,
                                  .widens = table.is_ours});
   }
+  if (load_.ledger.entries_max > 0 && target_.inspect(sql::kLedgerTable)) described.known = ledger(table.name).export_entries(load_.ledger);
   return described;
+}
+
+sql::FileLedger Load::ledger(const std::string& table) {
+  const auto select = [this](const std::string& query) {
+    sql::FileLedger::Rows rows;
+    target_.run(query, {}, [&](sqlite3_stmt* row) {
+      rows.emplace_back();
+      for (int i = 0; i < sqlite3_column_count(row); ++i) rows.back().push_back(text_of(row, i));
+    });
+    return rows;
+  };
+  return {.name = sql::kLedgerTable, .target = table, .select = select, .literal = [](std::string_view text) {
+            return sql::quote(text, '\'');
+          }};
+}
+
+void Load::record_files(const Definition& table) {
+  static const Definition kLedger{.name = sql::kLedgerTable,
+                                  .columns = {{.name = "table_name", .declared = "TEXT", .collation = "NOCASE"},
+                                              {.name = "entry", .declared = "INTEGER"},
+                                              {.name = "file_name", .declared = "TEXT"},
+                                              {.name = "bytes", .declared = "INTEGER"},
+                                              {.name = "row_count", .declared = "INTEGER"},
+                                              {.name = "digest", .declared = "TEXT"},
+                                              {.name = "loaded_at", .declared = "TEXT"},
+                                              {.name = "details", .declared = "TEXT"}},
+                                  .key = {"table_name", "entry"}};
+  if (load_.ledger.has_files) {
+    create_private_table(target_, kLedger, /*is_shared=*/true);
+  } else if (!load_.starts_empty() || !target_.inspect(kLedger.name)) {
+    return;
+  }
+  for (const std::string& statement : ledger(table_).statements(load_.ledger, load_.starts_empty() || !table.exists()))
+    target_.run(statement);
 }
 
 bool Load::chooses_type(const Definition& table, const sql::LoadColumn& column) const {
@@ -148,6 +183,7 @@ WriteRules Load::start() {
   if (!load_.direct) return rules;
   refuse_if_rejected([&] {
     target_.write_state(state_key_, "0");
+    record_files(table);
     earlier_orphans_ = count_orphans();
     staged.name = table_;
     if (!table.exists()) return staged.exists() ? create_table(target_, staged) : void();
@@ -241,6 +277,7 @@ void Load::publish(std::uint64_t rows) {
       if (load_.mode != LoadMode::kUpsert) sql::check_loaded_rows(count_rows(target_, staging_, /*exact=*/true), rows);
       target_.write_state(state_key_, kPublished);
       Definition table = read_definition(target_, table_);
+      record_files(table);
       if (!table.exists()) return rename_table(target_, staging_, table_);
       const Definition staged = read_definition(target_, staging_);
       earlier_orphans_ = count_orphans();

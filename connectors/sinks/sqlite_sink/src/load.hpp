@@ -32,6 +32,8 @@ class Load final : public sql::LoadSteps {
   [[nodiscard]] bool chooses_type(const Definition& table, const sql::LoadColumn& column) const;
   [[nodiscard]] Definition staging_definition(const Definition& table) const;
   [[nodiscard]] std::uint64_t written_rows();
+  [[nodiscard]] sql::FileLedger ledger(const std::string& table);
+  void record_files(const Definition& table);
   // Empties the table if the mode says so, and gives it the columns of `staged`.
   void make_ready(Definition& table, const Definition& staged);
   // Counts the rows without a parent, in the table and in those that refer to it.
