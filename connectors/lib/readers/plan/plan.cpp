@@ -7,6 +7,7 @@
 #include <fstream>
 #include <sstream>
 
+#include <sluice/base64.hpp>
 #include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/utf8.hpp>
@@ -41,6 +42,11 @@ bool nests_json(const Type& type) {
 
 PlanColumn read_plan_column(JsonValue column) {
   const JsonValue spelling = column["spelling"];
+  if (column["is_file"].as_bool() == true) {
+    return {.source = std::string(column["source"].text()),
+            .name = column["name"].is_null() ? std::nullopt : std::optional<std::string>(column["name"].text()),
+            .type = parse_type(column["type"].text())};
+  }
   return {.source = std::string(column["source"].text()),
           .name = column["name"].is_null() ? std::nullopt : std::optional<std::string>(column["name"].text()),
           .type = parse_type(column["type"].text()),
@@ -126,9 +132,17 @@ Plan::Plan(std::string_view json, const Options& options) {
     changes_columns_ =
         changes_columns_ || added.form != ValueForm::kPlain || added.name != added.source || added.type.kind != added.spelling.found;
     if (added.name) kept.push_back(&added);
+    if (added.name && entry["is_file"].as_bool() == true) file_column_ = &added;
     if (writes_parquet && nests_json(added.type)) nested_json_columns_.push_back(added.source);
   }
   description_ = describe_columns(table_, kept);
+  changes_columns_ = changes_columns_ || file_column_ != nullptr;
+  for (const JsonValue entry : plan["inputs"]) {
+    inputs_.emplace(base64_decode(entry["name"].text()).value_or(""),
+                    Input{inputs_.size(), base64_decode(entry["path"].text()).value_or(""), std::string(entry["shown"].text()),
+                          std::string(entry["label"].text()), std::string(entry["stamp"].text()),
+                          plan_number<std::uint64_t>(entry, "skipped_lines", INT64_MAX)});
+  }
   for (const JsonValue entry : plan["layouts"]) {
     File added{read_file_layout(entry), options};
     added.options.format = added.layout.format;
@@ -146,6 +160,11 @@ Plan::Plan(std::string_view json, const Options& options) {
 const Plan::File& Plan::file(std::string_view name) const {
   const auto found = files_.find(json_quoted(name));
   return layouts_[found == files_.end() ? 0 : found->second];
+}
+
+const Plan::Input* Plan::input(std::string_view name) const {
+  const auto found = inputs_.find(name);
+  return found == inputs_.end() ? nullptr : &found->second;
 }
 
 const PlanColumn* Plan::column(std::string_view source) const {

@@ -65,11 +65,27 @@ class Plan {
     Options options;  // the connector's, with the file's format and encoding
   };
 
+  // One of the files that the survey has selected.
+  struct Input {
+    std::size_t index;  // in the order of the load
+    std::string path;   // to open
+    std::string shown;
+    std::string label;  // for the file column
+    std::string stamp;
+    std::uint64_t skipped_lines;  // a copy of a file's new rows lacks them
+  };
+
   // Throws std::invalid_argument.
   Plan(std::string_view json, const Options& options);
 
   // `name` is what a Reader gets.
   [[nodiscard]] const File& file(std::string_view name) const;
+  // By the name that a Reader gets. If there are any, the source reads only these.
+  [[nodiscard]] const std::map<std::string, Input, std::less<>>& inputs() const { return inputs_; }
+  // Null if there is none.
+  [[nodiscard]] const Input* input(std::string_view name) const;
+  // The column that gets the label of each row's input, or null.
+  [[nodiscard]] const PlanColumn* file_column() const { return file_column_; }
   // Null if the survey has not seen the column.
   [[nodiscard]] const PlanColumn* column(std::string_view source) const;
   // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro.
@@ -88,6 +104,8 @@ class Plan {
   std::map<std::string, PlanColumn, std::less<>> columns_;
   std::vector<File> layouts_;
   std::map<std::string, std::size_t, std::less<>> files_;  // those that do not have the first layout
+  std::map<std::string, Input, std::less<>> inputs_;
+  const PlanColumn* file_column_ = nullptr;
   std::string table_;
   std::string description_;
   std::vector<std::string> nested_json_columns_;

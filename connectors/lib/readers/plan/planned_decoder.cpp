@@ -198,7 +198,7 @@ class PlannedDecoder final : public Decoder {
 
   void reject(std::string_view text, std::string cause) {
     if (values_ != nullptr) {
-      record_ = values_->bad_record(text, fmt::format("line {}", lines_consumed_ + 1), cause);
+      record_ = values_->bad_record(text, fmt::format("line {}", values_->skipped_lines() + lines_consumed_ + 1), cause);
       return;
     }
     if (!options_.csv.keep_bad_rows) stop(cause);

@@ -34,12 +34,19 @@ void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
     names_.push_back(*column->name);
     named.push_back(column);
   }
+  cell_fields_ = fields_.size();
+  if (const PlanColumn* const column = values_ != nullptr ? values_->plan().file_column() : nullptr) {
+    fields_.push_back({.column = column, .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+    fields_.back().cell = {blocks::CellKind::kQuoted, values_->label()};
+    names_.push_back(*column->name);
+    named.push_back(column);
+  }
   description_ = describe_columns(values_ != nullptr ? values_->plan().table() : "", named);
 }
 
 void PlannedRow::set(std::span<const CsvCell> cells) {
-  std::size_t bytes = 0;
-  for (Field& field : fields_) {
+  std::size_t bytes = cell_fields_ < fields_.size() ? fields_.back().cell.text.size() : 0;
+  for (Field& field : std::span(fields_).first(cell_fields_)) {
     const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
     // Filling the cell in place is measurably faster than copying one.
     if (cell.is_null) {

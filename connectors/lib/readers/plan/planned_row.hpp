@@ -41,6 +41,7 @@ class PlannedRow final : public CellRow {
 
   PlannedValues* values_;
   std::vector<Field> fields_;
+  std::size_t cell_fields_ = 0;  // the file column follows them
   std::vector<std::string> names_;
   std::string description_;
   std::string json_;

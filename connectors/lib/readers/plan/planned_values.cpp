@@ -29,8 +29,8 @@ bool is_text_kind(TypeKind kind) {
 
 [[noreturn]] void reject_identifier(const PlanColumn& column, std::string_view text) {
   throw BadRow(
-      fmt::format("column {0:?} holds numbers, so {1:?} would be changed. To keep it, alter the column to text, or load all rows again "
-                  "with --replace --type '{0}=text'. To store a number, pass --type '{0}={2}'",
+      fmt::format("column {0:?} holds numbers, so {1:?} would be changed. To keep it, pass --type '{0}=text', which makes the "
+                  "column text. To store a number, pass --type '{0}={2}'",
                   column.source, text.substr(0, 60), format_type(column.type)));
 }
 
@@ -266,6 +266,10 @@ std::string_view PlannedValues::convert_object(std::string_view text) {
     } else {
       column != nullptr ? append_member(*column, member) : member.append_json(json_);
     }
+  }
+  if (const PlanColumn* const column = plan_.file_column()) {
+    append_json_string(*column->name, json_.append(json_.size() > 1 ? "," : ""));
+    append_json_string(label(), json_ += ':');
   }
   return json_ += '}';
 }

@@ -30,7 +30,10 @@ class PlannedValues {
  public:
   // `name` is the path or key of the input.
   PlannedValues(const Plan& plan, std::string_view name)
-      : plan_(plan), layout_(plan.file(name).layout), name_(stable_path(plan.file(name).options.list.get(), std::string(name))) {}
+      : plan_(plan),
+        layout_(plan.file(name).layout),
+        input_(plan.input(name)),
+        name_(input_ != nullptr ? input_->shown : stable_path(plan.file(name).options.list.get(), std::string(name))) {}
 
   // As convert_scalar, for any column.
   [[nodiscard]] blocks::Cell convert(const PlanColumn& column, std::string_view text, std::string& scratch);
@@ -48,6 +51,9 @@ class PlannedValues {
 
   [[nodiscard]] const Plan& plan() const { return plan_; }
   [[nodiscard]] const FileLayout& layout() const { return layout_; }
+  // The value of the plan's file column.
+  [[nodiscard]] std::string_view label() const { return input_ != nullptr ? input_->label : name_; }
+  [[nodiscard]] std::uint64_t skipped_lines() const { return input_ != nullptr ? input_->skipped_lines : 0; }
 
  private:
   [[nodiscard]] blocks::Cell convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch);
@@ -57,6 +63,7 @@ class PlannedValues {
 
   const Plan& plan_;
   const FileLayout& layout_;
+  const Plan::Input* input_;
   std::string name_;
   JsonDocument row_;
   JsonDocument cell_;

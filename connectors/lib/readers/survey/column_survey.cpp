@@ -353,8 +353,11 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
   Verdict verdict = conclude_values(conventions, options);
   if (forms_ == 1U << kClock && options.infer_types && !described_)
     return {.type = {.kind = TypeKind::kTime, .scale = 6}, .spelling = {.found = TypeKind::kTime}};
-  if (has(kClock) || (has(kMissing) && !values::is_number_kind(verdict.type.kind)))
-    return with_words_as_text().conclude(conventions, options);
+  if (has(kClock) || (has(kMissing) && !values::is_number_kind(verdict.type.kind))) {
+    verdict = with_words_as_text().conclude(conventions, options);
+    verdict.is_missing = (forms_ & ~(1U << kEmpty)) == 1U << kMissing && !described_;
+    return verdict;
+  }
   if (has(kMissing)) {
     verdict.spelling.has_missing_words = true;
     verdict.guess += fmt::format("{}\"{}\" is read as null", verdict.guess.empty() ? "" : "; ", example(kMissing).text);
@@ -368,6 +371,8 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
     if (!has(kNumber) && options.decimal_separator == DecimalSeparator::kAuto) verdict.spelling.decimal_separator = '\0';
   }
   if (verdict.type.kind == TypeKind::kString) {
+    const std::array kinds{has(kNumber), has(kBoolean), has(kDate) || has(kTimestamp) || has(kZoned)};
+    verdict.has_text = has(kText) || described_ == verdict.type || std::ranges::count(kinds, true) > 1;
     if (has(kPadded)) verdict.padded = example_json(kPadded);
     if (has(kCode) && digits_[0].scale == 0 && !has(kExponent) && !has(kSigned)) verdict.code = example_json(kCode);
   }

@@ -96,6 +96,8 @@ class ColumnSurvey {
     ColumnSpelling spelling = {};
     bool is_typed_by_option = false;  // it would be text without the settings
     bool is_null = false;             // a JSON field without a value
+    bool has_text = false;            // no other type could hold all its values
+    bool is_missing = false;          // its only values are words such as NA
     std::string guess = {};
     std::string forced_by = {};  // JSON, or empty
     std::optional<Problem> tie = {};

@@ -322,6 +322,7 @@ class FilePass final : private Consumer {
     if (pass.total_line > 0)
       file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", pass.total_line));
     file_.end_offset = lines_->end_offset();
+    if (pass.splitter.is_open()) file_.open_line = place_.line;
     CsvLayout& layout = file_.layout.csv;
     layout.names.resize(pass.width);
     if (file_.rows > 0) columns_.width_min = std::min(columns_.width_min, layout.names.size());

@@ -44,6 +44,7 @@ struct SurveyedFile {
   std::uint64_t repeated_headers = 0;  // not among the rows
   std::vector<std::string> notes = {};
   std::uint64_t end_offset = 0;  // of a CSV file's last surveyed line
+  std::uint64_t open_line = 0;   // with `may_continue`, where an incomplete last row of CSV begins
   std::string table = {};        // the name of an Avro file's records
 };
 

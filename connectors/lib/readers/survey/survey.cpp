@@ -12,6 +12,7 @@
 #include <sluice/os/file_descriptor.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/readers/selection/file_selection.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
 #include "connectors/lib/readers/survey/input_tables.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
@@ -49,17 +50,24 @@ class ProgressFile {
   std::chrono::steady_clock::time_point due_;
 };
 
+std::string stopped_survey(const std::string& problem) {
+  return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem);
+}
+
 std::string stopped_survey(const Problem& problem, const std::string& file) {
-  return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem.to_json(file));
+  return stopped_survey(problem.to_json(file));
 }
 
 class TableSurvey {
  public:
   TableSurvey(SurveyRules rules, bool needs_columns) : rules_(std::move(rules)), needs_columns_(needs_columns) {}
 
-  void add(const SurveyInput& input) {
+  SurveyedFile add(const SurveyInput& input, std::uint32_t header_line) {
+    Options options = rules_.options;
+    if (options.csv.header_line == 0) options.csv.header_line = header_line;
+    const SurveyRules rules{options, rules_.keeps_bad_rows, rules_.expected};
     std::optional<SurveyedFile> result;
-    for (FileSurvey survey(input, rules_, columns_); !result;) result = survey.step();
+    for (FileSurvey survey(input, rules, columns_); !result;) result = survey.step();
     SurveyedFile& file = *result;
     if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = without_directory(input.shown);
     ++files_;
@@ -75,21 +83,23 @@ class TableSurvey {
       ++notes_[note->second].files;
     }
     const auto [entry, is_new] = layout_indexes_.emplace(file.layout.to_json(), layouts_.size());
-    if (is_new) layouts_.push_back({std::move(file.layout), 0});
+    if (is_new) layouts_.push_back({file.layout, 0});
     layouts_[entry->second].repeated_headers += file.repeated_headers;
     if (entry->second > 0) other_files_.push_back(fmt::format(R"({{"name":{},"layout":{}}})", json_quoted(input.name), entry->second));
+    return std::move(file);
   }
 
-  [[nodiscard]] std::string result() && {
+  [[nodiscard]] std::string result(FileSelection& selection) && {
     if (!not_tabular_.empty() && needs_columns_ && !columns_.names.empty()) {
       const Choice exclude{"it is not a table", {"exclude=" + json_list({'*' + not_tabular_})}};
       return stopped_survey(Problem(0, "it is not recognised as a table, unlike other files", {exclude, {"it is CSV", {"format=csv"}}}),
                             not_tabular_);
     }
-    if (!not_tabular_.empty())
-      return fmt::format(R"({{"rows":{},"bad_rows":0,"notes":[{}]}})", rows_,
-                         json_quoted(not_tabular_ + " is not recognised as a table, so the input is read without a plan."));
     for (const ColumnSurvey& column : columns_.surveys) column.contribute(conventions_);
+    const std::string selected = selection.finish(conventions_);
+    if (!not_tabular_.empty())
+      return fmt::format(R"({{"rows":{},"bad_rows":0,"notes":[{}]{}}})", rows_,
+                         json_quoted(not_tabular_ + " is not recognised as a table, so the input is read without a plan."), selected);
     std::vector<std::string> columns;
     std::vector<bool> is_typed;
     for (std::size_t i = 0; i < columns_.names.size(); ++i) {
@@ -114,7 +124,7 @@ class TableSurvey {
       layouts.push_back(layout.to_json());
     }
     if (skipped > 0) notes.push_back(fmt::format("Rows that repeat the header are skipped ({}).", skipped));
-    std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{})", rows_, bad_rows_, json_list(notes));
+    std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{}{})", rows_, bad_rows_, json_list(notes), selected);
     if (columns_.width_min < columns.size()) counts += R"(,"is_sparse":true)";
     if (columns.empty()) return fmt::format("{{{}}}", counts);
     return fmt::format(R"({{{},"columns":[{}],"source_table":{},"keeps_bad_rows":{},"layouts":[{}],"files":[{}]}})", counts,
@@ -142,6 +152,8 @@ class TableSurvey {
     if (!verdict.padded.empty()) json += ",\"padded\":" + verdict.padded;
     if (!verdict.code.empty()) json += ",\"code\":" + verdict.code;
     if (verdict.tie) json += ",\"tie\":" + verdict.tie->to_json(verdict.tie_file);
+    if (verdict.has_text) json += ",\"has_text\":true";
+    if (verdict.is_missing) json += ",\"is_missing\":true";
     if (verdict.is_null) json += ",\"is_null\":true";
     if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json += ",\"has_nanoseconds\":true";
     return json + "}";
@@ -186,11 +198,13 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   SurveyRules rules{options, given["bad_rows"].as_bool() == true || options.csv.keep_bad_rows, {}};
   for (const JsonValue name : given["expected"]) rules.expected.emplace_back(name.text());
   std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); });
+  if (given["skips_unfinished"].as_bool() == true) std::erase_if(inputs, has_no_row_yet);
   // The sheets of a workbook keep their order.
   std::ranges::sort(inputs, {}, [](const SurveyInput& input) {
     const std::string_view shown = input.shown;
     return std::pair(input.sheet_number > 0 ? shown.substr(0, shown.rfind('/')) : shown, input.sheet_number);
   });
+  if (given["lists_versions"].as_bool() == true) return list_versions(inputs);
   if (given["lists_tables"].as_bool() == true) {
     try {
       return list_tables(inputs, options, given["merges"].as_bool() == true);
@@ -198,28 +212,26 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
       return stopped_survey(problem, "the input");
     }
   }
+  FileSelection selection(given["files"], rules);
+  inputs = selection.select(std::move(inputs), stop);
   std::uint64_t total = 0;
   for (const SurveyInput& input : inputs) total += input.size;
   ProgressFile progress(std::string(given["progress_file"].text()), total);
-  TableSurvey table(std::move(rules), given["needs_columns"].as_bool() == true);
+  TableSurvey table(rules, given["needs_columns"].as_bool() == true);
   std::uint64_t done = 0;
-  for (SurveyInput& input : inputs) {
+  for (std::size_t i = 0; i < inputs.size() && selection.problem().empty(); ++i) {
+    SurveyInput& input = inputs[i];
     input.read = [&, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
       if (stop.stop_requested()) throw CancelledError();
       progress.report(done + offset);
       return read(offset, limit);
     };
-    try {
-      table.add(input);
-    } catch (const Problem& problem) {
-      return stopped_survey(problem, input.shown);
-    } catch (const std::runtime_error& error) {
-      return stopped_survey(Problem(0, error.what()), input.shown);
-    }
+    selection.add(i, [&](std::uint32_t header_line) { return table.add(input, header_line); });
     done += input.size;
   }
+  if (!selection.problem().empty()) return stopped_survey(selection.problem());
   progress.report(total);
-  return std::move(table).result();
+  return std::move(table).result(selection);
 }
 
 }  // namespace sluice::readers

@@ -49,7 +49,13 @@ void InputBytes::fill() {
 
 std::string_view InputBytes::read() {
   fill();
-  if (!decompressor_) return std::exchange(stored_, {});
+  const std::string_view chunk = decompressor_ ? decompress() : std::exchange(stored_, {});
+  if (input_.on_content) input_.on_content(content_offset_, chunk);
+  content_offset_ += chunk.size();
+  return chunk;
+}
+
+std::string_view InputBytes::decompress() {
   output_.resize(kSurveyChunkBytes);
   while (true) {
     if (const std::size_t size = decompressor_->read(stored_, output_.data(), output_.size()); size > 0) return {output_.data(), size};

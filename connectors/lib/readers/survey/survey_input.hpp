@@ -34,6 +34,16 @@ struct SurveyInput {
   std::size_t sheet_number = 0;  // rises within a workbook
   bool is_only_sheet = false;    // its workbook shows no other one
   bool is_hidden = false;
+  // These are for a FileSelection.
+  std::string stamp = {};     // changes whenever the content does
+  std::string identity = {};  // stays through a rename; empty for an object
+  std::int64_t modified_us = 0;
+  bool is_matched = true;  // else it only lies beside the matching files, and may be a rotation of one
+  std::function<bool()> may_grow = {};
+  // Gets the decompressed chunks of each pass, and an empty one at the end.
+  std::function<void(std::uint64_t offset, std::string_view chunk)> on_content = {};
+
+  [[nodiscard]] bool is_object() const { return identity.empty(); }
 };
 
 class InputBytes {
@@ -49,9 +59,11 @@ class InputBytes {
  private:
   void fill();
   [[nodiscard]] std::string_view read();
+  [[nodiscard]] std::string_view decompress();
 
   const SurveyInput& input_;
   std::uint64_t offset_ = 0;
+  std::uint64_t content_offset_ = 0;
   std::string_view stored_;
   std::optional<Decompressor> decompressor_;
   std::string output_;

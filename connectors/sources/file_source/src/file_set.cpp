@@ -9,6 +9,8 @@
 #include <tuple>
 #include <utility>
 
+#include "connectors/lib/readers/plan/plan.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -63,6 +65,7 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
     context_.log(LogLevel::kInfo, fmt::format("`ignore_older` skips the present content of {} file(s)", scan_.old_files));
 
   order_generations();
+  order_by_plan();
   collect_conditions();
   const bool all_seen = scan_.all_seen && scan_.listing.problems.empty();
   update_watermarks(all_seen);
@@ -484,6 +487,18 @@ void FileSet::order_generations() {
     if (previous == scan_.vacated_paths.end() || previous->second->position().family == file->position().family) continue;
     if (!file->must_wait()) file->read_after(previous->second);
   }
+}
+
+void FileSet::order_by_plan() {
+  const readers::Plan* const plan = options_.tail.scan.plan.get();
+  if (plan == nullptr || plan->inputs().empty()) return;
+  std::multimap<std::size_t, TrackedFilePtr> ordered;
+  for (const auto& [id, file] : files_) {
+    const readers::Plan::Input* const input = plan->input(file->content().path());
+    ordered.emplace(input != nullptr ? input->index : 0, file);
+  }
+  planned_order_.clear();
+  for (const auto& [index, file] : ordered) planned_order_.push_back(file);
 }
 
 void FileSet::collect_conditions() {

@@ -51,6 +51,8 @@ class FileSet {
   [[nodiscard]] Rescan rescan(const Now& now);
 
   [[nodiscard]] const Files& files() const { return files_; }
+  // All files, if a plan says in which order to read them, and otherwise none.
+  [[nodiscard]] const std::vector<TrackedFilePtr>& planned_order() const { return planned_order_; }
   [[nodiscard]] OpenFiles& open_files() { return open_; }
   [[nodiscard]] readers::CsvColumns& csv_columns() { return csv_columns_; }
   [[nodiscard]] const FileSetOptions& options() const { return options_; }
@@ -105,6 +107,7 @@ class FileSet {
   void skip_old_content(FoundFile& file, FilePosition& position);
   void track(FoundFile& file, FilePosition position);
   void order_generations();
+  void order_by_plan();
   void collect_conditions();
 
   FileSetOptions options_;
@@ -112,6 +115,7 @@ class FileSet {
   const Context& context_;
   readers::CsvColumns csv_columns_;
   Files files_;
+  std::vector<TrackedFilePtr> planned_order_;
   std::map<std::uint32_t, Files> families_;
   std::set<std::uint32_t> active_families_;  // those with a file that had no rotation suffix
   std::map<FileId, Skipped> skipped_;

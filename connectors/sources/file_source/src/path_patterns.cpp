@@ -9,6 +9,7 @@
 
 #include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
+#include "connectors/lib/readers/plan/plan.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -19,6 +20,19 @@ std::string anchored_exclusion(const std::string& pattern) {
   while (normal.starts_with("../")) normal.erase(0, 3);
   if (normal.ends_with('/')) normal += "**";
   return normal.starts_with('/') ? normal : "**/" + normal;
+}
+
+Listing planned_files(const readers::Plan& plan) {
+  Listing listing;
+  for (const auto& [name, input] : plan.inputs()) {
+    if (const std::optional<FileStatus> status = try_status_of_path(input.path)) {
+      listing.files.emplace(status->id, Listing::File{input.path, *status});
+      listing.devices.insert(status->id.device);
+    } else {
+      listing.problems.emplace(input.path, input.shown + " was deleted or moved during the copy");
+    }
+  }
+  return listing;
 }
 
 }  // namespace
@@ -55,6 +69,7 @@ bool PathPatterns::is_excluded(const std::string& path) const {
 }
 
 Listing PathPatterns::list() const {
+  if (reading_.plan && !reading_.plan->inputs().empty()) return planned_files(*reading_.plan);
   Listing listing;
   for (const auto& [pattern, globs] : paths_) {
     Found found;

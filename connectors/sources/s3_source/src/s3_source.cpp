@@ -263,6 +263,10 @@ void S3Source::consider(ObjectInfo object) {
     if (!begun.empty()) state_.partial[id] = begun.mapped();
   }
   if (!settings_.selects(object)) return;
+  if (const readers::Plan* const plan = reader_options_.plan.get(); plan != nullptr && !plan->inputs().empty()) {
+    const readers::Plan::Input* const input = plan->input(object.key);
+    if (input == nullptr || input->stamp != object.etag) return;
+  }
   partition_types_.observe(object.key);
   if (by_time ? !ledger_.note_listed(id, object) : state_.done.contains(id)) return;
   const auto failed = unreadable_.find(id);

@@ -33,7 +33,9 @@ std::string S3Source::act_detached(const Config& settings, Context& context, con
                           with_retries([&] { range = client.read(object, offset, limit); });
                           return range;
                         },
-                        .path = object.key});
+                        .path = object.key,
+                        .stamp = object.etag,
+                        .modified_us = object.modified_us});
     }
     token = std::move(page.next_token);
   } while (!token.empty());

@@ -103,9 +103,12 @@ BatchReader::Result BatchReader::read_round(const PollRequest& request, const No
   Result result;
   std::vector<TrackedFilePtr> blocked;
   auto next = files.upper_bound(last_served_);
-  for (std::size_t left = files.size(); left > 0 && !result.full; --left) {
+  // A load reads one file after another, so that the last row of a key is that of the last file.
+  const std::vector<TrackedFilePtr>& ordered = files_.planned_order();
+  const bool is_ordered = ordered.size() == files.size();
+  for (std::size_t left = files.size(); left > 0 && !result.full && !(is_ordered && result.more); --left) {
     if (next == files.end()) next = files.begin();
-    const auto& [id, file] = *next++;
+    const TrackedFilePtr& file = is_ordered ? ordered[files.size() - left] : next++->second;
     const bool is_first = writer_->handed_out() == 0;
     if (!is_first && request.partitions == 0) break;
     file->refresh(now);
@@ -122,7 +125,7 @@ BatchReader::Result BatchReader::read_round(const PollRequest& request, const No
     // The next round starts after this batch's first file, so that files of other partitions get their turn.
     // A file keeps its turn within an Avro block, which it would otherwise decode again for every batch.
     const bool within_block = scanned == ScanResult::kFull && !file->is_line_based() && file->position().point.offset == before.offset;
-    if (is_first && writer_->handed_out() > 0 && !within_block) last_served_ = id;
+    if (is_first && writer_->handed_out() > 0 && !within_block) last_served_ = file->position().id;
     if (scanned == ScanResult::kTooLong && writer_->handed_out() == 0) {
       throw_line_too_long(*file, files_.options().tail);
     }

@@ -1,0 +1,349 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/selection/file_selection.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <chrono>
+#include <fstream>
+#include <sstream>
+#include <tuple>
+
+#include <sluice/base64.hpp>
+#include <sluice/os/file_descriptor.hpp>
+#include <sluice/time/rfc3339.hpp>
+#include <sluice/utf8.hpp>
+
+#include "connectors/lib/readers/selection/new_rows.hpp"
+
+namespace sluice::readers {
+namespace {
+
+constexpr std::size_t kSelectionNamesMax = 10;
+
+// Keeps names that are not UTF-8 distinct.
+std::string as_valid_name(std::string_view name) {
+  std::string valid;
+  while (!name.empty()) {
+    const std::size_t size = utf8_character_bytes(name);
+    valid += size == 0 ? fmt::format("%{:02X}", static_cast<unsigned char>(name.front())) : std::string(name.substr(0, size));
+    name.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  return valid;
+}
+
+std::string read_known_files(JsonValue arguments) {
+  if (arguments["has_known"].as_bool() != true) return "[]";
+  const std::string path = fmt::format("{}/known-files.json", arguments["directory"].text());
+  std::ostringstream json;
+  if (!(json << std::ifstream(path).rdbuf())) throw FatalError("load.refused", "cannot read " + path);
+  return json.str();
+}
+
+// The digest of at most `limit` bytes.
+ContentDigest digest_of_start(const SurveyInput& input, std::uint64_t limit) {
+  ContentDigest digest;
+  read_content(input, 0, [&](std::string_view chunk) {
+    digest.add(chunk.substr(0, std::min<std::uint64_t>(limit - digest.size(), chunk.size())));
+    return digest.size() < limit;
+  });
+  return digest;
+}
+
+void add_limited(std::vector<std::string>& texts, std::string text) {
+  if (texts.size() < kSelectionNamesMax) texts.push_back(std::move(text));
+}
+
+}  // namespace
+
+bool wants_rotated_files(std::string_view arguments) {
+  JsonDocument document;
+  const JsonValue given = document.parse(arguments);
+  return given["files"]["mode"].text() == "follow" || given["lists_versions"].as_bool() == true;
+}
+
+std::string list_versions(const std::vector<SurveyInput>& inputs) {
+  ContentDigest digest;
+  for (const SurveyInput& input : inputs) {
+    if (input.is_matched || unrotated_name(input.shown) != input.shown) digest.add(fmt::format("{} {}\n", input.shown, input.stamp));
+  }
+  return fmt::format(R"({{"digest":"{:016x}"}})", digest.value());
+}
+
+bool has_no_row_yet(const SurveyInput& input) {
+  constexpr std::size_t kHeadBytes = 64 << 10;
+  try {
+    if (input.size > kHeadBytes || !input.may_grow || !input.may_grow() || is_compressed(input)) return false;
+    const std::string text = content_at(input, 0, kHeadBytes);
+    return format_extension(input.name).ends_with("sv") && std::max(std::ranges::count(text, '\n'), std::ranges::count(text, '\r')) < 2;
+  } catch (const std::runtime_error&) {
+    return false;
+  }
+}
+
+FileSelection::FileSelection(JsonValue arguments, const SurveyRules& rules)
+    : rules_(rules),
+      mode_(!arguments.exists()                    ? Mode::kOff
+            : arguments["mode"].text() == "follow" ? Mode::kFollow
+            : arguments["mode"].text() == "new"    ? Mode::kNew
+                                                   : Mode::kAll),
+      upserts_(arguments["upserts"].as_bool() == true),
+      directory_(arguments["directory"].text()),
+      root_(arguments["root"].text()),
+      origin_(arguments["origin"].text()),
+      source_(arguments["source"].text()),
+      known_(read_known_files(arguments)) {}
+
+bool FileSelection::attempt(File& file, const std::function<void()>& work) {
+  std::string fault;
+  try {
+    work();
+    return true;
+  } catch (Problem& problem) {
+    if (problem.line > 0 && !file.copy.empty() && file.match.grown) problem.line += file.match.file->rows;
+    fault = problem.to_json(file.input.shown);
+  } catch (const std::runtime_error& error) {
+    fault = Problem(0, error.what()).to_json(file.input.shown);
+  }
+  file.is_left_out = true;
+  if (mode_ != Mode::kFollow && problem_.empty()) problem_ = fault;
+  add_limited(held_, std::move(fault));
+  held_logs_.insert(unrotated_name(file.path));
+  if (first_held_ == nullptr || &file < first_held_) first_held_ = &file;
+  return false;
+}
+
+// The rows of an upsert must arrive in order. A held file may be a rotation whose entry another generation would replace.
+bool FileSelection::must_wait(const File& file) const {
+  return first_held_ != nullptr && ((upserts_ && first_held_ < &file) || held_logs_.contains(unrotated_name(file.path)));
+}
+
+void FileSelection::match_by_path(File& file) {
+  KnownFile* const own = known_.at(file.path);
+  if (own == nullptr || (!file.input.is_matched && own->source != source_)) return;
+  file.match = KnownFiles::claim(file.input, {own}, mode_ == Mode::kFollow);
+}
+
+bool FileSelection::is_copy_of_other(const File& file) const {
+  const std::string_view path = file.path;
+  const std::string_view plain = compression_of_name(path) == Compression::kNone ? path : path.substr(0, path.rfind('.'));
+  return std::ranges::any_of(std::array{plain, unrotated_name(path)}, [&](std::string_view name) {
+    const auto other = by_path_.find(name);
+    if (name == path || other == by_path_.end() || other->second->is_left_out) return false;
+    // Most generations differ within their first rows.
+    constexpr std::size_t kHeadBytes = 4096;
+    if (!content_at(other->second->input, 0, kHeadBytes).starts_with(content_at(file.input, 0, kHeadBytes))) return false;
+    const ContentDigest digest = digest_of_start(file.input, UINT64_MAX);
+    return digest_of_start(other->second->input, digest.size()).value() == digest.value();
+  });
+}
+
+void FileSelection::match_by_content(File& file) {
+  std::vector<KnownFile*> related = known_.related(file.input, file.path, file.name);
+  bool may_be_new = true;
+  if (!file.input.is_matched) {
+    const auto is_same_log = [&](const KnownFile* known) { return unrotated_name(known->path) == unrotated_name(file.path); };
+    std::erase_if(related, [&](const KnownFile* known) {
+      return known->source != source_ || (known->identity != file.input.identity && !is_same_log(known));
+    });
+    // A generation may have come and gone between two loads. Older ones were there before the first.
+    const auto is_older = [&](const KnownFile* known) { return known->modified_us < file.input.modified_us; };
+    may_be_new = unrotated_name(file.path) != file.path && std::ranges::all_of(related, is_older);
+    file.is_left_out = std::ranges::all_of(related, [&](const KnownFile* known) { return known->modified_us > file.input.modified_us; });
+    if (file.is_left_out) return;
+  }
+  file.is_left_out = skips_known() && !file.input.is_object() && is_copy_of_other(file);
+  if (file.is_left_out) return;
+  file.match = KnownFiles::claim(file.input, std::move(related), /*trusts_start=*/false);
+  file.is_left_out = file.match.file == nullptr && !may_be_new;
+}
+
+void FileSelection::note_change(const File& file) {
+  const KnownFile* const own = known_.at(file.path);
+  if (own == nullptr || own->is_claimed || own->rows == 0 || !file.input.is_matched) return;
+  if (mode_ == Mode::kNew && !upserts_) {
+    throw Problem(0, fmt::format("it has changed since it was loaded at {}. To update its rows, pass --upsert. To add all of them, load "
+                                 "this file alone with --append. To start over, pass --replace in place of --new-files",
+                                 own->loaded_at));
+  }
+  add_limited(notes_, fmt::format("{} has changed since it was loaded at {}, so all its rows are loaded.", file.name, own->loaded_at));
+}
+
+std::optional<SurveyInput> FileSelection::part_to_load(File& file) {
+  if (skips_known()) {
+    if (file.match.file == nullptr) note_change(file);
+    if (file.match.file != nullptr && !file.match.grown) return std::nullopt;
+    // A header alone may have shown the wrong layout.
+    const FileMatch start = file.match.file != nullptr && file.match.file->rows > 0 ? file.match : FileMatch();
+    const bool may_grow =
+        file.input.may_grow && file.input.may_grow() && !is_compressed(file.input) && content_at(file.input, 0, 4) != "PAR1";
+    if (may_grow || start.grown) {
+      const std::string copy = fmt::format("{}/new-rows/{}/{}", directory_, &file - files_.data(),
+                                           without_directory(std::string(unrotated_name(file.input.name))));
+      NewRows rows = copy_new_rows(file.input, start, may_grow, rules_, copy);
+      file.has_rest = rows.has_rest;
+      if (!rows.input) return std::nullopt;
+      file.copy = rows.input->name;
+      file.loaded = KnownFile{.bytes = rows.digest.size(), .digest = rows.digest.value(), .checkpoint = rows.digest.previous()};
+      return std::move(rows.input);
+    }
+  }
+  SurveyInput input = file.input;
+  // The survey may read a file several times, or only in part.
+  input.on_content = [&file](std::uint64_t offset, std::string_view chunk) {
+    if (!file.digest || offset != file.digest->size()) return;
+    file.digest->add(chunk);
+    file.is_hashed = chunk.empty();
+  };
+  return input;
+}
+
+std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, const std::stop_token& stop) {
+  for (SurveyInput& input : inputs) {
+    std::string name = as_valid_name(input.shown.starts_with(root_) ? input.shown.substr(root_.size()) : without_directory(input.shown));
+    std::string path = as_valid_name(input.is_object() || input.is_unpacked ? input.shown : input.name);
+    if (!origin_.empty()) path = input.is_unpacked ? fmt::format("{}/{}", origin_, name.substr(name.find('/') + 1)) : origin_;
+    input.read = [stop, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
+      if (stop.stop_requested()) throw CancelledError();
+      return read(offset, limit);
+    };
+    files_.push_back({.input = std::move(input), .path = std::move(path), .name = std::move(name), .number = files_.size()});
+  }
+  // The generations of a log come before the log itself. The sheets of a workbook keep their order.
+  std::ranges::sort(files_, {}, [](const File& file) {
+    const std::string_view shown = file.input.shown;
+    const std::string_view log = file.input.sheet ? shown.substr(0, shown.rfind('/')) : unrotated_name(shown);
+    return std::tuple(log, log == shown, file.input.is_unpacked ? 0 : file.input.modified_us, file.number);
+  });
+  for (const File& file : files_) by_path_.emplace(file.path, &file);
+  for (File& file : files_) attempt(file, [&] { match_by_path(file); });
+  for (File& file : files_) {
+    if (file.match.file == nullptr && !file.is_left_out) attempt(file, [&] { match_by_content(file); });
+  }
+  std::vector<SurveyInput> parts;
+  for (File& file : files_) {
+    std::optional<SurveyInput> part;
+    if (!problem_.empty()) return {};
+    if (file.is_left_out || must_wait(file) || !attempt(file, [&] { part = part_to_load(file); }) || !part) continue;
+    parts.push_back(*std::move(part));
+    selected_.push_back(&file);
+  }
+  return parts;
+}
+
+void FileSelection::add(std::size_t index, const std::function<SurveyedFile(std::uint32_t header_line)>& survey) {
+  File& file = *selected_.at(index);
+  const bool is_continued = !file.copy.empty() && file.match.grown && file.match.file->rows > 0;
+  const auto header_line = static_cast<std::uint32_t>(is_continued ? file.match.file->top_lines : 0);
+  SurveyedFile surveyed;
+  if (mode_ != Mode::kOff && file.copy.empty()) file.digest.emplace();
+  if (must_wait(file) || !attempt(file, [&] { surveyed = survey(header_line); })) {
+    file.loaded.reset();
+  } else if (mode_ != Mode::kOff && !attempt(file, [&] { record(file, surveyed); })) {
+    // The plan has the file's columns and rows by now.
+    problem_ = held_.back();
+  }
+  file.digest.reset();
+}
+
+void FileSelection::record(File& file, const SurveyedFile& surveyed) {
+  if (!surveyed.is_tabular) return file.loaded.reset();
+  const FileLayout& layout = surveyed.layout;
+  const KnownFile* const start = !file.copy.empty() && file.match.grown && file.match.file->rows > 0 ? file.match.file : nullptr;
+  if (start != nullptr && start->top_lines != layout.csv.top_lines) {
+    throw Problem(0, "its new rows suggest another header than its first ones",
+                  {{"the header is as before", {fmt::format("csv.header_line={}", start->top_lines)}}});
+  }
+  if (file.copy.empty()) {
+    ContentDigest& digest = *file.digest;
+    if (layout.format == FileFormat::kParquet && file.input.is_object()) {
+      // The survey has downloaded only the footer.
+      (digest = {}).add(file.input.stamp);
+    } else if (!file.is_hashed) {
+      digest = digest_of_start(file.input, UINT64_MAX);
+    }
+    file.loaded = KnownFile{.bytes = digest.size(), .digest = digest.value(), .checkpoint = digest.previous()};
+  }
+  file.loaded->rows = surveyed.rows + (start != nullptr ? start->rows : 0);
+  file.loaded->format = start != nullptr ? start->format : layout.format;
+  file.loaded->top_lines = layout.csv.top_lines;
+}
+
+KnownFile FileSelection::entry_for(const File& file, KnownFile entry) const {
+  entry.path = file.path;
+  entry.source = source_;
+  entry.stamp = file.has_rest ? "" : file.input.stamp;
+  entry.identity = file.input.identity;
+  entry.stored_bytes = file.input.size;
+  entry.modified_us = file.input.modified_us;
+  return entry;
+}
+
+void FileSelection::write_list(const Conventions& conventions) const {
+  const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
+  const std::string loaded_at = us_to_rfc3339(std::chrono::microseconds(now.time_since_epoch()).count()).substr(0, 19) + "Z";
+  std::vector<std::string> inputs;
+  std::vector<std::string> entries;
+  for (const File& file : files_) {
+    const KnownFile* const known = file.match.file;
+    const bool has_moved = known != nullptr && !file.match.grown && (known->path != file.path || known->stamp != file.input.stamp);
+    if (!file.loaded && !has_moved) continue;
+    KnownFile entry = entry_for(file, file.loaded ? *file.loaded : *known);
+    entry.date_orders = std::has_single_bit(conventions.date_orders) ? conventions.date_orders : 0;
+    if (conventions.has_decimal_point != conventions.has_decimal_comma) entry.decimal_separator = conventions.has_decimal_point ? '.' : ',';
+    std::vector<std::uint64_t> replaces;
+    if (known != nullptr) replaces.push_back(known->entry);
+    if (const KnownFile* const own = known_.at(file.path); own != nullptr && !own->is_claimed) replaces.push_back(own->entry);
+    if (file.loaded) {
+      entry.loaded_at = loaded_at;
+      const bool is_copy = !file.copy.empty();
+      inputs.push_back(fmt::format(R"({{"name":"{}","path":"{}","shown":{},"label":{},"stamp":{},"skipped_lines":{}}})",
+                                   base64_encode(is_copy ? file.copy : file.input.name),
+                                   base64_encode(is_copy ? file.copy : file.input.path), json_quoted(file.input.shown),
+                                   json_quoted(file.name), json_quoted(is_copy ? "" : file.input.stamp),
+                                   is_copy && file.match.grown ? known->rows : 0));
+    }
+    entries.push_back(entry.to_json(replaces));
+  }
+  const std::string path = directory_ + "/loaded-files.json";
+  const std::string json = fmt::format(R"({{"inputs":[{}],"entries":[{}]}})", fmt::join(inputs, ","), fmt::join(entries, ","));
+  // An action must not overwrite a file that its caller names.
+  const FileDescriptor list(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  if (!list || ::write(list.get(), json.data(), json.size()) != std::ssize(json)) throw FatalError("load.refused", "cannot write " + path);
+}
+
+std::string FileSelection::finish(Conventions& conventions) {
+  if (mode_ == Mode::kOff) return "";
+  if (const KnownFile* const earlier = known_.newest(); earlier != nullptr && skips_known()) {
+    if (conventions.date_orders == kAnyOrder && earlier->date_orders != 0) conventions.date_orders = earlier->date_orders;
+    if (!conventions.has_decimal_point && !conventions.has_decimal_comma) {
+      conventions.has_decimal_point = earlier->decimal_separator == '.';
+      conventions.has_decimal_comma = earlier->decimal_separator == ',';
+    }
+  }
+  write_list(conventions);
+  std::vector<std::string> repeated;
+  std::vector<std::string> unfinished;
+  std::size_t known = 0;
+  std::size_t loaded = 0;
+  for (const File& file : files_) {
+    const KnownFile* const earlier = file.match.file;
+    if (file.loaded) ++loaded;
+    if (file.has_rest) add_limited(unfinished, file.name);
+    if (earlier == nullptr || !file.input.is_matched || (skips_known() ? file.loaded.has_value() : earlier->rows == 0)) continue;
+    ++known;
+    if (!skips_known()) add_limited(repeated, file.name);
+    const bool is_other_file = earlier->path != file.path && earlier->identity != file.input.identity;
+    if (skips_known() && is_other_file && unrotated_name(earlier->path) != unrotated_name(file.path))
+      add_limited(notes_, fmt::format("{} is skipped, because it has the same rows as {}.", file.name, earlier->path));
+  }
+  return fmt::format(R"(,"selection":{{"loaded":{},"known":{},"repeated":{},"unfinished":{},"notes":{},"held":[{}]}})", loaded, known,
+                     json_list(repeated), json_list(unfinished), json_list(notes_), fmt::join(held_, ","));
+}
+
+}  // namespace sluice::readers

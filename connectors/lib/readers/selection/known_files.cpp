@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/selection/known_files.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include <sluice/json_document.hpp>
+#include <sluice/outcome.hpp>
+
+#include "connectors/lib/readers/plan/plan.hpp"
+
+namespace sluice::readers {
+namespace {
+
+std::uint64_t ledger_number(std::string_view text, int base = 10) {
+  std::uint64_t number = 0;
+  std::from_chars(text.data(), text.data() + text.size(), number, base);
+  return number;
+}
+
+// The columns are in the order of FileLedger::export_entries().
+std::optional<KnownFile> read_known_file(JsonValue row, JsonDocument& document) {
+  std::vector<std::string_view> columns;
+  for (const JsonValue column : row) columns.push_back(column.text());
+  if (columns.size() < 7) return std::nullopt;
+  JsonValue details;
+  try {
+    details = document.parse(columns[6]);
+  } catch (const RecordError&) {
+    return std::nullopt;
+  }
+  const auto number = [&](std::string_view name) { return ledger_number(details[name].text()); };
+  KnownFile file{.entry = ledger_number(columns[0]),
+                 .path = std::string(columns[1]),
+                 .bytes = ledger_number(columns[2]),
+                 .rows = ledger_number(columns[3]),
+                 .digest = ledger_number(columns[4], 16),
+                 .loaded_at = std::string(columns[5]),
+                 .source = std::string(details["source"].text()),
+                 .stamp = std::string(details["stamp"].text()),
+                 .identity = std::string(details["identity"].text()),
+                 .stored_bytes = number("size"),
+                 .modified_us = details["modified"].as_int64().value_or(0),
+                 .checkpoint = {number("offset"), ledger_number(details["seed"].text(), 16)},
+                 .format = static_cast<FileFormat>(std::min(number("format"), static_cast<std::uint64_t>(FileFormat::kParquet))),
+                 .top_lines = number("top_lines"),
+                 .date_orders = static_cast<unsigned>(number("orders")) & kAnyOrder,
+                 .decimal_separator = static_cast<char>(number("separator"))};
+  return file.bytes > 0 && file.checkpoint.offset <= file.bytes ? std::optional(std::move(file)) : std::nullopt;
+}
+
+// The end of `path` that has this many slashes.
+std::string_view last_components(std::string_view path, std::size_t slashes) {
+  for (std::size_t at = path.size(); at > 0; --at) {
+    if (path[at - 1] == '/' && slashes-- == 0) return path.substr(at);
+  }
+  return path;
+}
+
+// `candidates` are sorted by their size.
+FileMatch longest_match(const SurveyInput& input, const std::vector<KnownFile*>& candidates, ContentDigest digest) {
+  FileMatch match;
+  ContentDigest matched;
+  bool has_more = false;
+  auto next = candidates.begin();
+  KnownFile* longer = nullptr;  // starts as the input does
+  read_content(input, digest.size(), [&](std::string_view chunk) {
+    while (!chunk.empty()) {
+      has_more = true;
+      if (next == candidates.end()) return false;
+      const std::string_view part = chunk.substr(0, std::min<std::uint64_t>((*next)->bytes - digest.size(), 32 << 10));
+      chunk.remove_prefix(part.size());
+      digest.add(part);
+      if (digest.size() > 0 && digest.last().offset > 0 && digest.last() == candidates.back()->checkpoint) longer = candidates.back();
+      for (; next != candidates.end() && (*next)->bytes == digest.size(); ++next) {
+        if ((*next)->digest != digest.value()) continue;
+        match.file = *next;
+        matched = digest;
+        has_more = false;
+      }
+    }
+    return true;
+  });
+  // A rotation has copied the file, and further rows were loaded from the original before it was truncated.
+  if (longer != nullptr && next != candidates.end() && unrotated_name(input.shown) != input.shown && longer->identity != input.identity)
+    return {.file = longer};
+  if (match.file != nullptr && has_more) match.grown = std::move(matched);
+  return match;
+}
+
+}  // namespace
+
+std::string_view unrotated_name(std::string_view path) {
+  for (const std::string_view suffix : {".gz", ".zst"}) {
+    if (path.ends_with(suffix)) path.remove_suffix(suffix.size());
+  }
+  const std::size_t separator = path.find_first_of("._-", path.find_last_not_of("0123456789._-:T") + 1);
+  if (path.find_first_of("0123456789", separator) == std::string_view::npos) return path;
+  // The number of "part-0001" or "orders-2026-03-01" follows no extension, and names another file.
+  const std::string_view base = path.substr(0, separator);
+  return base.find('.', base.rfind('/') + 1) == std::string_view::npos ? path : base;
+}
+
+std::string KnownFile::to_json(const std::vector<std::uint64_t>& replaces) const {
+  return fmt::format(
+      R"({{"file_name":{},"bytes":{},"row_count":{},"digest":"{:016x}","loaded_at":{},"replaces":[{}],"details":{{"source":{},"stamp":{},)"
+      R"("identity":{},"size":{},"modified":{},"offset":{},"seed":"{:x}","format":{},"top_lines":{},"orders":{},"separator":{:d}}}}})",
+      json_quoted(path), bytes, rows, digest, json_quoted(loaded_at), fmt::join(replaces, ","), json_quoted(source), json_quoted(stamp),
+      json_quoted(identity), stored_bytes, modified_us, checkpoint.offset, checkpoint.seed, static_cast<int>(format), top_lines,
+      date_orders, decimal_separator);
+}
+
+KnownFiles::KnownFiles(std::string_view json) {
+  JsonDocument document;
+  JsonDocument details;
+  for (const JsonValue row : document.parse(json)) {
+    if (std::optional<KnownFile> file = read_known_file(row, details)) files_.push_back(*std::move(file));
+  }
+  for (KnownFile& file : files_) {
+    by_path_.emplace(file.path, &file);
+    if (!file.identity.empty()) by_identity_.emplace(file.identity, &file);
+    by_unrotated_name_.emplace(unrotated_name(file.path), &file);
+  }
+}
+
+KnownFile* KnownFiles::at(std::string_view path) const {
+  const auto found = by_path_.lower_bound(path);
+  return found != by_path_.end() && found->first == path ? found->second : nullptr;
+}
+
+std::vector<KnownFile*> KnownFiles::related(const SurveyInput& input, std::string_view path, std::string_view name) {
+  const auto slashes = static_cast<std::size_t>(std::ranges::count(name, '/'));
+  const auto [names, is_new] = by_name_.try_emplace(slashes);
+  for (std::size_t i = 0; is_new && i < files_.size(); ++i)
+    names->second.emplace(last_components(unrotated_name(files_[i].path), slashes), &files_[i]);
+  std::vector<KnownFile*> found;
+  const auto add = [&](const Index& index, std::string_view key) {
+    for (auto [each, end] = index.equal_range(key); each != end; ++each) found.push_back(each->second);
+  };
+  add(names->second, unrotated_name(name));
+  add(by_unrotated_name_, unrotated_name(path));
+  add(by_identity_, input.identity);
+  return found;
+}
+
+FileMatch KnownFiles::claim(const SurveyInput& input, std::vector<KnownFile*> candidates, bool trusts_start) {
+  std::erase_if(candidates, [](const KnownFile* file) { return file->is_claimed; });
+  FileMatch match;
+  if (const auto same = std::ranges::find(candidates, input.stamp, &KnownFile::stamp); same != candidates.end() && !input.stamp.empty()) {
+    match.file = *same;
+  } else {
+    // An object does not grow, and comparing it takes a download.
+    if (input.is_object()) std::erase_if(candidates, [&](const KnownFile* file) { return file->stored_bytes != input.size; });
+    if (candidates.empty()) return {};
+    std::ranges::sort(candidates, {}, [](const KnownFile* file) { return std::pair(file->bytes, file->entry); });
+    const KnownFile& first = *candidates.front();
+    const bool skips_start = trusts_start && candidates.size() == 1 && first.identity == input.identity && first.stored_bytes < input.size;
+    match = longest_match(input, candidates, skips_start ? ContentDigest(first.checkpoint) : ContentDigest());
+    if (match.grown && (input.is_object() || match.file->format == FileFormat::kParquet)) return {};
+  }
+  if (match.file != nullptr) match.file->is_claimed = true;
+  return match;
+}
+
+}  // namespace sluice::readers

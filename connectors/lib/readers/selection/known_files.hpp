@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+// The files that a table has already, and how an input is recognised as one of them. docs/internals/copy.md gives the rules.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "connectors/lib/readers/reader.hpp"
+#include "connectors/lib/readers/selection/content.hpp"
+
+namespace sluice::readers {
+
+// "/logs/a.csv" for "/logs/a.csv.1", "/logs/a.csv-20260301.gz" and itself.
+[[nodiscard]] std::string_view unrotated_name(std::string_view path);
+
+// One entry of a table's ledger.
+struct KnownFile {
+  std::uint64_t entry = 0;
+  std::string path = {};
+  std::uint64_t bytes = 0;  // of the content that was loaded
+  std::uint64_t rows = 0;
+  std::uint64_t digest = 0;
+  std::string loaded_at = {};
+  std::string source = {};  // identifies the SOURCE of the command
+  std::string stamp = {};   // empty if the end of the file was left for later
+  std::string identity = {};
+  std::uint64_t stored_bytes = 0;
+  std::int64_t modified_us = 0;
+  ContentDigest::Checkpoint checkpoint = {};
+  FileFormat format = FileFormat::kLines;
+  std::uint64_t top_lines = 0;
+  unsigned date_orders = 0;  // with `decimal_separator`, what the load has shown about ambiguous values; 0 if nothing
+  char decimal_separator = '\0';
+  bool is_claimed = false;  // an input has this content
+
+  // The sink's form of a new entry, which takes the place of the entries `replaces`.
+  [[nodiscard]] std::string to_json(const std::vector<std::uint64_t>& replaces) const;
+};
+
+// An input starts with the content of `file`.
+struct FileMatch {
+  KnownFile* file = nullptr;
+  std::optional<ContentDigest> grown = {};  // of that content, if more follows
+};
+
+class KnownFiles {
+ public:
+  // `json` is what the sink has exported. An entry that cannot be read is ignored. Throws RecordError for invalid JSON.
+  explicit KnownFiles(std::string_view json);
+
+  [[nodiscard]] const KnownFile* newest() const { return files_.empty() ? nullptr : &files_.front(); }
+  [[nodiscard]] KnownFile* at(std::string_view path) const;
+  // The entries that the input may have under another path. `name` is its path below the source's directory.
+  [[nodiscard]] std::vector<KnownFile*> related(const SurveyInput& input, std::string_view path, std::string_view name);
+  // Claims the longest unclaimed candidate that the input starts with. With `trusts_start`, only the end of a grown file is compared.
+  [[nodiscard]] static FileMatch claim(const SurveyInput& input, std::vector<KnownFile*> candidates, bool trusts_start);
+
+ private:
+  using Index = std::multimap<std::string_view, KnownFile*>;
+
+  std::vector<KnownFile> files_;  // the newest first
+  Index by_path_;
+  Index by_identity_;
+  Index by_unrotated_name_;
+  std::map<std::size_t, Index> by_name_;  // by the number of slashes in the name
+};
+
+}  // namespace sluice::readers
