@@ -31,7 +31,7 @@ class Files(CopyCase):
         command = ["orders.csv", SHOP]
         self.assertEqual(self.finish(self.start(*command))[0], f"Copied 2 rows to orders in {SHOP}.\n")
         self.assertEqual(self.sql("SELECT id + 1, zip, total * 2 = 39.98 FROM orders ORDER BY id"), "2|007|f\n3|10115|t")
-        self.assertEqual(self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'"), "orders")
+        self.assertEqual(self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public' ORDER BY 1"), "orders\nsluice_load_files")
 
         self.assertIn("table orders already has rows", self.refusal(*command))
         self.assertEqual(self.copy(*command, "--append")["tables"], {"orders": 2})

@@ -12,6 +12,7 @@ from tests.support.waiting import happens_within, wait_for
 
 CHECKED = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3) CHECK (length(v) <= 3)); INSERT INTO t VALUES (1, 'old'), (2, 'old');"
 OLD = "1|old\n2|old"
+LEDGER = "sluice_load_files"
 
 
 def avro_file(name, number, text):
@@ -41,7 +42,8 @@ class LoadHelpers:
         return [json.loads(line) for line in (self.root / "bad.jsonl").read_text().splitlines()]
 
     def assert_clean(self):
-        self.assertEqual(([name for name in self.tables() if name.startswith("sluice_load_")], self.work_directories()), ([], []))
+        self.assertEqual(([name for name in self.tables() if name.startswith("sluice_load_") and name != LEDGER], self.work_directories()),
+                         ([], []))
 
 
 class Loads(LoadHelpers):
@@ -125,6 +127,19 @@ class Loads(LoadHelpers):
         self.load("id,v\n2,+49\n3,007\n", "--append", "--type", "v=int64")
         self.assertEqual(self.sql("SELECT v FROM t ORDER BY id"), "10115\n49\n7")
         self.assert_clean()
+
+    def test_a_guessed_type_drops_no_leading_zero(self):
+        self.load("id,v,amount\n1,10115,250.5\n", "--key", "id")
+        before = self.rows()
+        for mode in ("--append", "--upsert"):
+            self.assertRegex(self.refused("id,v\n2,5\n3,01067\n", mode), '"01067" would be changed.*--type .v=text')
+        for name, content in {"t.csv": "id,amount\n2,008.4\n", "t.jsonl": '{"id": 2, "v": "01067"}\n', "t.avro": avro_file("t", 2, "01067")}.items():
+            self.assertIn("would be changed", self.refused(content, "--append", name=name))
+        self.assertEqual(self.rows(), before)
+        self.load("id,v\n2,5\n3,01067\n", "--append", "--bad-rows", "bad.jsonl")
+        self.assertEqual(([bad["row"] for bad in self.bad_rows()], self.rows()), ([2], before + "\n2|5|"))
+        self.copy("t.avro", self.url, "--replace")
+        self.assertEqual(self.rows(), "2|01067|")
 
     def test_numbers_that_look_like_text_still_fill_a_guessed_type(self):
         self.load("id,n,amount\n1,1,0.5\n")
@@ -249,21 +264,11 @@ class Loads(LoadHelpers):
 class ServerLoads(Loads):
     """A test class also supplies `become()`, which changes `url` to a new user with these privileges on the table `t`."""
 
-    def test_a_guessed_type_drops_no_leading_zero(self):
-        self.load("id,v,amount\n1,10115,250.5\n", "--key", "id")
-        before = self.rows()
-        for mode in ("--append", "--upsert"):
-            self.assertRegex(self.refused("id,v\n2,5\n3,01067\n", mode), '"01067" would be changed.*--type .v=text')
-        for name, content in {"t.csv": "id,amount\n2,008.4\n", "t.jsonl": '{"id": 2, "v": "01067"}\n', "t.avro": avro_file("t", 2, "01067")}.items():
-            self.assertIn("would be changed", self.refused(content, "--append", name=name))
-        self.assertIn("would be changed", self.refusal("t.avro", self.url, "--replace"))
+    def test_a_replace_keeps_the_types_of_a_table_that_the_user_has_changed(self):
+        self.load("id,v\n1,10115\n")
         self.sql("ALTER TABLE t ADD mine int")
         self.assertIn("would be changed", self.refused("id,v\n2,01067\n", "--replace"))
-        self.sql("ALTER TABLE t DROP mine")
-        self.assertEqual(self.rows(), before)
-        self.load("id,v\n2,5\n3,01067\n", "--append", "--bad-rows", "bad.jsonl")
-        self.assertEqual(([bad["row"] for bad in self.bad_rows()], self.rows()), ([2], before + "\n2|5|"))
-        self.copy("t.avro", self.url, "--replace", "--type", "v=text")
+        self.copy("t.csv", self.url, "--replace", "--type", "v=text")
         self.assertEqual(self.rows(), "2|01067|")
 
     def test_a_user_who_may_only_insert(self):

@@ -194,12 +194,6 @@ class Mysql(ServerLoads, MysqlCase):
 
 
 class Sqlite(Loads, SqliteCase):
-    def test_a_guessed_type_keeps_the_text_of_a_leading_zero(self):
-        self.load("id,v\n1,10115\n", "--key", "id")
-        for number, (text, *options) in enumerate([("01067", "--append"), ("+007", "--upsert"), ("007", "--append", "--bad-rows", "bad.jsonl")], 2):
-            self.assertIn("t.v", self.load(f"id,v\n{number},{text}\n", *options)["warnings"][0])
-            self.assertEqual(self.sql(f"SELECT _sluice_original_v FROM t WHERE id = {number}"), text)
-
     def test_an_upsert_follows_the_collation_of_the_key(self):
         self.sql("CREATE TABLE t (name text COLLATE NOCASE, n int); INSERT INTO t VALUES ('a', 0)")
         self.load("name,n\na,1\nA,2\nB,3\nb,4\n", "--upsert", "--key", "name")

@@ -55,7 +55,7 @@ class Settings(CopyCase):
         self.sql("CREATE TABLE lines (id int)")
         for name in ("a.csv", "b.csv"):
             self.write(name, "id\n1\n")
-            process = self.start(name, SHOP, "--table", "lines", "--follow")
+            process = self.start(name, SHOP, "--table", "lines", "--follow", "--destination-option", "create_tables=false")
             wait_for(lambda: self.sql("TABLE lines"), "the row")
             process.terminate()
             self.finish(process)

@@ -31,7 +31,7 @@ class SqliteCase(CommandCase):
 
     def assert_only(self, *names):
         self.assertEqual([path.name for path in self.root.glob("shop.db*")], ["shop.db"])
-        self.assertCountEqual([name for name, in self.query("SELECT name FROM sqlite_schema WHERE sql IS NOT NULL")], names)
+        self.assertCountEqual([name for name, in self.query("SELECT name FROM sqlite_schema WHERE sql IS NOT NULL AND name <> 'sluice_load_files'")], names)
 
 
 class Files(SqliteCase):
@@ -123,8 +123,7 @@ class Tables(SqliteCase):
         self.assertEqual(self.query("SELECT * FROM v ORDER BY n"), [(1.5,), (2,), (2**53 + 1,)])
         self.assertEqual(self.query("SELECT * FROM log"), [(2,), (3,)])
         self.assertIn("key column `id`", self.rejection("id,n\n,1\n", "--append"))
-        self.assertIn("t.n", self.load("id,n\n4,007\n", "--append")["warnings"][0])
-        self.assertEqual(self.query("SELECT n, _sluice_original_n FROM t WHERE id = 4"), [(7, "007")])
+        self.assertIn("would be changed", self.rejection("id,n\n4,007\n", "--append"))
         self.assert_only("t", "i", "v", "log", "g")
 
     def test_a_conflict_clause_drops_no_row(self):

@@ -47,7 +47,7 @@ class Commands(CopyCase):
         self.copy("people.csv", "mysql://localhost/other", "--replace")
         self.assertEqual(mysql.sql("SELECT * FROM other.people"), [(1, "007")])
 
-    def test_s3(self):
+    def start_bucket(self):
         isolate_from_aws()
         (self.root / "minio").mkdir()
         minio = Minio(self.root / "minio")
@@ -56,6 +56,29 @@ class Commands(CopyCase):
         minio.s3.create_bucket(Bucket="lake")
         self.env.update(AWS_ENDPOINT_URL=minio.endpoint, AWS_ACCESS_KEY_ID=USER, AWS_SECRET_ACCESS_KEY=SECRET,
                         LD_LIBRARY_PATH=str(SOURCE / "build/parquet/prefix/lib/sluice/lib"))
+        return minio
+
+    def test_new_objects(self):
+        s3 = self.start_bucket().s3
+        s3.put_object(Bucket="lake", Key="t/b.csv", Body=b"id,v\n1,a\n")
+        self.copy("s3://lake/t", SHOP, "--file-column", "file")
+        s3.put_object(Bucket="lake", Key="t/a.csv.gz", Body=gzip.compress(b"id,v\n2,b\n"))
+        summary = self.copy("s3://lake/t", SHOP, "--new-files", "--file-column", "file")
+        self.assertEqual((summary["rows"], summary["skipped_files"]), (1, 1))
+        s3.copy_object(Bucket="lake", Key="moved/b.csv", CopySource="lake/t/b.csv")
+        self.assertEqual(self.copy("s3://lake/moved", SHOP, "--table", "t", "--new-files")["rows"], 0)
+        s3.put_object(Bucket="lake", Key="t/b.csv", Body=b"id,v\n1,c\n")
+        self.assertIn("has changed", self.refusal("s3://lake/t", SHOP, "--new-files"))
+        process = self.start("s3://lake/t", SHOP, "--follow", "--upsert", "--key", "id", "--file-column", "file", "--source-option", "scan_interval=1s")
+        wait_for(lambda: self.sql("SELECT v FROM t WHERE v = 'c'"), "the replaced object")
+        s3.put_object(Bucket="lake", Key="t/c.csv", Body=b"id,v\n3,d\n")
+        wait_for(lambda: self.sql("SELECT v FROM t WHERE v = 'd'"), "the new object")
+        process.terminate()
+        self.finish(process)
+        self.assertEqual(self.sql("TABLE t ORDER BY id"), "1|c|b.csv\n2|b|a.csv.gz\n3|d|c.csv")
+
+    def test_s3(self):
+        minio = self.start_bucket()
         self.sql(ORDERS)
 
         self.assertEqual(self.copy(*TO_LAKE)["rows"], 2)

@@ -34,6 +34,8 @@ std::string copy_command_line(const CopyOptions& options) {
                                      {" --append", options.append},
                                      {" --upsert", options.upsert},
                                      {" --one-table", options.one_table},
+                                     {" --new-files", options.new_files && options.round.empty()},
+                                     {" --follow", !options.round.empty()},
                                      {" --snake-case", options.snake_case},
                                      {" --spreadsheet", options.spreadsheet},
                                      {" --dry-run", options.dry_run}}) {
@@ -49,6 +51,7 @@ std::string copy_command_line(const CopyOptions& options) {
   };
   for (const std::string& setting : options.destination_settings) add("destination-option", masked(setting));
   for (const std::string& setting : options.source_settings) add("source-option", masked(setting));
+  add("file-column", options.file_column);
   add("bad-rows", options.bad_rows);
   return line;
 }
@@ -73,6 +76,12 @@ std::string in_command_terms(std::string text) {
   for (std::size_t at = text.find(kSpool); at != std::string::npos; at = text.find(kSpool)) {
     const std::size_t start = text.find_last_of(" '\"`", at) + 1;
     text.erase(start, at + kSpool.size() - start);
+  }
+  // The copy of a growing file's rows is new-rows/NUMBER/NAME in the work directory.
+  constexpr std::string_view kNewRows = "/new-rows/";
+  if (const std::size_t at = text.find(kNewRows); at != std::string::npos && text.contains("/sluice/copy/")) {
+    const std::size_t start = text.find_last_of(" '\"`", at) + 1;
+    text.erase(start, text.find('/', at + kNewRows.size()) + 1 - start);
   }
   return text;
 }

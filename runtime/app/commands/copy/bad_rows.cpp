@@ -20,8 +20,9 @@ namespace sluice::app {
 namespace fs = std::filesystem;
 namespace {
 
-std::string bad_row_line(const pipeline::DeadLetter& letter) {
+std::string bad_row_line(const pipeline::DeadLetter& letter, const std::string& table) {
   boost::json::object line{{"row", letter.reason.source.offset.value() + 1}, {"error", in_command_terms(letter.reason.text)}};
+  if (!table.empty()) line["table"] = table;
   bool is_json = letter.cuts.empty() && letter.reason.code != "record.invalid_json";
   for (const auto& header : letter.record.headers) is_json = is_json && header.name != "sluice.bad_row";
   if (!is_json || !letter.record.payload) {
@@ -65,11 +66,12 @@ Result<void> check_bad_rows_file(const CopyJob& job) {
   return {};
 }
 
-Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::string& sink, const fs::path& path) {
+Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::string& sink, const fs::path& path, bool appends,
+                                     const std::string& table) {
   SLUICE_TRY(const auto topic, store.topics.describe_topic(pipeline::dead_letter_topic(sink)));
   const client::PartitionInfo& partition = topic.partitions.front();
   const auto close = [](std::FILE* open) { std::fclose(open); };
-  const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), "we"), close);
+  const std::unique_ptr<std::FILE, decltype(close)> file(std::fopen(path.c_str(), appends ? "ae" : "we"), close);
   const auto failure = [&] { return fail(errno_error(errno, "cannot write " + path.string())); };
   if (!file) return failure();
   std::uint64_t count = 0;
@@ -82,7 +84,7 @@ Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::strin
       if (letter.reason.source.offset.value() < next_row) continue;
       next_row = letter.reason.source.offset.value() + 1;
       ++count;
-      const std::string line = bad_row_line(letter);
+      const std::string line = bad_row_line(letter, table);
       if (std::fwrite(line.data(), 1, line.size(), file.get()) != line.size()) return failure();
     }
     if (read.next <= next) break;

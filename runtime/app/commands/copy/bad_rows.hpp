@@ -13,7 +13,9 @@ namespace sluice::app {
 
 // Fails if the file cannot be written, has other content than bad rows, or is part of the input or the destination.
 [[nodiscard]] Result<void> check_bad_rows_file(const CopyJob& job);
-// Replaces the file with one JSON line for each dead letter of the sink. Returns their number.
-[[nodiscard]] Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::string& sink, const std::filesystem::path& path);
+// Writes one JSON line for each dead letter of the sink. Unless it `appends`, it replaces the file. Returns their number.
+// The lines name `table`, unless it is empty.
+[[nodiscard]] Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::string& sink, const std::filesystem::path& path,
+                                                   bool appends, const std::string& table);
 
 }  // namespace sluice::app

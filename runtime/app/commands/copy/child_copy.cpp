@@ -8,6 +8,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <fstream>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,8 @@
 
 namespace sluice::app {
 namespace {
+
+constexpr std::uint64_t kChildResultBytesMax = 256U << 20U;
 
 // The copy of a killed parent may still write to the earlier file.
 plugin::Fd create_child_output(const std::filesystem::path& file) {
@@ -40,8 +43,17 @@ Error child_copy_error(std::string_view errors, const siginfo_t& exit) {
   boost::system::error_code invalid;
   const boost::json::value report = boost::json::parse(last.substr(0, last.find('\n')), invalid);
   if (invalid) return {CopyErrc::kFailed, fmt::format("the copy {}; {}", plugin::how_it_ended(exit), plugin::last_words(errors))};
-  Error error(CopyErrc::kFailed, text_field(value_field(report, "error"), "message"));
-  error.with("hint", text_field(value_field(report, "error"), "hint"));
+  const boost::json::value& told = value_field(report, "error");
+  const std::string code = text_field(told, "code");
+  const std::string message = text_field(told, "message");
+  Error error(CopyErrc::kFailed, message);
+  for (const CopyErrc each : {CopyErrc::kNotEmpty, CopyErrc::kRunning}) {
+    if (code == error_info(each).name) error = Error(each, message);
+  }
+  const boost::json::value& context = value_field(told, "context");
+  for (const auto& field : context.is_object() ? context.get_object() : boost::json::object())
+    error.with(std::string(field.key()), text_field(context, field.key()));
+  if (code != error.code() && value_field(context, "hint").is_null()) error.with("hint", text_field(told, "hint"));
   return error;
 }
 
@@ -66,9 +78,18 @@ Result<boost::json::value> run_child_copy(std::vector<std::string> arguments, co
   await_child_copy(child, stop);
   const siginfo_t exit = plugin::end_child(child);
   boost::system::error_code invalid;
-  boost::json::value result = boost::json::parse(files::read(directory / "child.out").value_or(""), invalid);
+  boost::json::value result = boost::json::parse(files::read(directory / "child.out", kChildResultBytesMax).value_or(""), invalid);
   if (exit.si_code == CLD_EXITED && exit.si_status == 0 && !invalid) return result;
   return fail(child_copy_error(files::read(directory / "child.err").value_or(""), exit));
+}
+
+std::vector<std::string> own_copy_arguments() {
+  std::vector<std::string> words;
+  std::ifstream command_line("/proc/self/cmdline");
+  for (std::string word; std::getline(command_line, word, '\0');) words.push_back(word);
+  // Only --json can precede the command's name.
+  const auto name = std::ranges::find(words, "copy");
+  return {name == words.end() ? name : std::next(name), words.end()};
 }
 
 }  // namespace sluice::app

@@ -16,5 +16,7 @@ namespace sluice::app {
 // Its output goes to files in `directory`.
 [[nodiscard]] Result<boost::json::value> run_child_copy(std::vector<std::string> arguments, const std::filesystem::path& directory,
                                                         const std::stop_token& stop);
+// The arguments with which run_child_copy() repeats this process's command.
+[[nodiscard]] std::vector<std::string> own_copy_arguments();
 
 }  // namespace sluice::app

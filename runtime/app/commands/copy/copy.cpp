@@ -13,6 +13,7 @@
 #include "runtime/app/commands/copy/copy_move.hpp"
 #include "runtime/app/commands/copy/copy_run.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/load_loop.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/table_loads.hpp"
@@ -67,13 +68,14 @@ Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJo
     job.input.directory = assigned.list_file.parent_path();
     return std::nullopt;
   }
+  if (follows_by_loads(job)) return run_load_loop(console, job, work);
   if (job.source.is_spooled) SLUICE_CHECK(spool_input(console, work, job));
-  boost::json::value listing;
+  Result<InputTables> tables;
   SLUICE_CHECK(run_with_signals_blocked([&]() -> Result<void> {
-    SLUICE_TRY(listing, list_input_tables(console, job, work));
+    SLUICE_TRY(const boost::json::value listing, list_input_tables(console, job, work));
+    tables = choose_input_tables(console, job, work, listing);
     return {};
   }));
-  Result<InputTables> tables = choose_input_tables(console, job, work, listing);
   if (!tables) {
     const ExitCode code = console.report(tables.error());
     return tables.error().is(Errc::kInvalidArgument) ? ExitCode::kUsage : code;
@@ -90,12 +92,16 @@ Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJo
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   SLUICE_TRY(const AssignedTable assigned, take_assigned_table());
   const config::Environment environment = config::process_environment();
-  Result<CopyJob> job = make_copy_job(assigned.table.is_null() ? options : options_for_table(options, assigned.table), environment);
+  const CopyOptions own = assigned.table.is_null() ? options : options_for_table(options, assigned.table);
+  Result<CopyJob> job = make_copy_job(own, environment);
   Result<void> usable = job ? check_move_options(*job) : Result<void>(fail(job.error()));
   if (usable) usable = check_load_options(*job);
   if (!usable) {
     console.report(usable.error());
     return ExitCode::kUsage;
+  }
+  if (const std::string round = assigned_round(*job, environment); !round.empty()) {
+    SLUICE_TRY(*job, make_copy_job(options_for_round(own, round), environment));
   }
   if (!options.save.empty()) return save_copy_job(console, *job);
   for (const auto& [variable, secret] : job->secrets) setenv(variable.c_str(), secret.c_str(), /*replace=*/1);

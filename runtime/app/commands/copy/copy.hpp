@@ -22,6 +22,7 @@ struct CopyOptions {
   bool new_files = false;
   bool one_table = false;
   std::string file_column{};
+  std::string round{};  // of a --follow that this load belongs to; see load_options.hpp
   std::vector<std::string> key{};
   std::vector<std::string> types{};  // COLUMN=TYPE
   bool with_schema = false;

@@ -133,7 +133,7 @@ JobEnd file_source_end(const CopyJob& job) {
     settings["compression"] = "auto";
     settings["max_line_bytes"] = "8MiB";
     settings["long_line"] = "stop";
-    if (!job.options.follow) settings["partial_line_wait"] = "0s";
+    if (!job.options.follow && job.options.round.empty()) settings["partial_line_wait"] = "0s";
     return end;
   }
   const std::string& key = job.source.path;

@@ -24,7 +24,7 @@ namespace json = boost::json;
 
 Result<CopyAttempt> CopyRun::new_attempt(const std::optional<CopyAttempt>& earlier) const {
   const CopyJob& job = state_.job;
-  SLUICE_TRY(std::string input, job.paths.empty() || job.options.follow ? Result<std::string>("") : input_digest(job.paths));
+  SLUICE_TRY(std::string input, job.paths.empty() || job.options.follow ? Result<std::string>("") : digest_of_input(job));
   return CopyAttempt{.run = random_copy_name(job.run_prefix()),
                      .slot = earlier ? earlier->slot : state_.work.slot_name(),
                      .began = format_rfc3339(system_clock().wall()),
@@ -114,7 +114,7 @@ Result<void> CopyRun::show_plan() {
     const std::string setting = setting_against_plan(job);
     notes.push_back(fmt::format("With {}, the sink decides the columns and their types.",
                                 setting.empty() ? "--follow" : "--destination-option " + setting));
-    shown = {{"table", table_.at("name")}, {"mode", unplanned_mode(job.options)}, {"columns", json::array()}};
+    shown = {{"table", table_.at("name")}, {"mode", load_mode(job.options)}, {"columns", json::array()}};
     text = fmt::format("Plan: load the input into {}.\n", printable(table_.at("name").as_string()));
   }
   for (const std::string& note : notes) {

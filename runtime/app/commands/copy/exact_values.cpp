@@ -85,8 +85,6 @@ void plan_exact_values(const json::value& survey, const json::value& table, cons
     const bool is_array = destination == CopyAddress::Kind::kPostgres && (is_new || value_field(*existing, "widens") != true);
     if (is_array && loaded.at("type") == "list<json>") column["form"] = "json_text";
     if (is_new) continue;
-    // This sink keeps such a text as an original, and warns.
-    if (destination == CopyAddress::Kind::kSqlite) column.erase("rejects_padded");
     if (const char* const form = form_of_input(text_field(surveyed[i], "type"), *existing, destination)) column["form"] = form;
     // A document travels as text, because a record cannot tell JSON's null from SQL's.
     if (value_field(*existing, "type") == "json") column.at("type") = loaded.at("type") = "other";

@@ -125,6 +125,18 @@ Result<void> check_not_a_workbook(const std::string& destination) {
   return fail(Errc::kInvalidArgument, "Excel and OpenDocument workbooks cannot be written; export to a .csv file with --spreadsheet");
 }
 
+Result<std::string> listing_digest(const std::vector<std::string>& paths, bool checks) {
+  std::vector<std::string> files;
+  for (const std::string& path : paths) add_matching_files(input_pattern(path), files);
+  std::string description;
+  for (const std::string& file : files) {
+    const Result<std::string> line = describe_input_file(file);
+    if (!line && checks) return fail(line.error());
+    description += line.value_or(file);
+  }
+  return fmt::format("{:016x}", xxh3_64(as_bytes(description)));
+}
+
 Result<std::string> input_digest(const std::vector<std::string>& paths) {
   std::vector<std::string> files;
   for (const std::string& path : paths) {

@@ -19,6 +19,9 @@ namespace sluice::app {
 // A digest of the names, inodes, sizes and modification times of the files. Fails if a path has no file, or one cannot be copied.
 [[nodiscard]] Result<std::string> input_digest(const std::vector<std::string>& paths);
 
+// The same for a load that skips known files, so there may be none, or several generations of a log. Without `checks`, it does not fail.
+[[nodiscard]] Result<std::string> listing_digest(const std::vector<std::string>& paths, bool checks);
+
 // An Excel workbook is one too.
 [[nodiscard]] bool is_zip_file(const std::string& file);
 

@@ -13,6 +13,7 @@
 #include "runtime/app/commands/copy/column_names.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/load_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
@@ -82,7 +83,10 @@ Result<json::value> ask_for_input_tables(const Console& console, CopyJob job, co
   std::error_code ignored;
   const fs::path directory = fs::weakly_canonical(work.path(), ignored) / "unpacked";
   SLUICE_TRY(json::value listing, endpoints.act(endpoints.source(), "source", "survey",
-                                                {{"lists_tables", true}, {"merges", merges}, {"unpack_directory", directory.string()}}));
+                                                {{"lists_tables", true},
+                                                 {"merges", merges},
+                                                 {"skips_unfinished", selects_files(job.options)},
+                                                 {"unpack_directory", directory.string()}}));
   if (const json::value& problem = value_field(listing, "problem"); !problem.is_null()) return fail(survey_failure(job.options, problem));
   return listing;
 }
@@ -209,9 +213,10 @@ class InputChoice {
     }
     if (chosen.empty() && !skipped_.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
+    SLUICE_TRY(const bool keeps_name, keeps_earlier_table(console_, job_, work_, chosen));
     if (chosen.size() > 1) return several(std::move(chosen));
-    if (!is_selected) SLUICE_CHECK(check_table_is_named(job_));
-    if (!chosen.empty()) SLUICE_CHECK(load_here(chosen.front(), is_selected));
+    if (!is_selected && !keeps_name) SLUICE_CHECK(check_table_is_named(job_));
+    if (!chosen.empty()) SLUICE_CHECK(load_here(chosen.front(), is_selected || keeps_name));
     return InputTables();
   }
 
@@ -294,7 +299,7 @@ class InputChoice {
 Result<json::value> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {
   if (!may_hold_several_tables(job)) return json::value();
   // This also refuses the files that the source would pass over.
-  SLUICE_TRY(const std::string digest, job.paths.empty() ? Result<std::string>("") : input_digest(job.paths));
+  SLUICE_TRY(const std::string digest, job.paths.empty() ? Result<std::string>("") : digest_of_input(job));
   SLUICE_TRY(const bool resumes, has_undivided_attempt(job, work, digest));
   return resumes ? Result<json::value>() : ask_for_input_tables(console, job, work);
 }

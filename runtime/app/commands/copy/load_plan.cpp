@@ -15,6 +15,7 @@
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
@@ -93,6 +94,19 @@ const json::value* changed_identifier(const json::value& surveyed, std::string_v
   return padded != nullptr || !is_integer_plan_type(type) ? padded : surveyed.as_object().if_contains("code");
 }
 
+// The kinds that a survey chooses for cells.
+bool is_guessed_kind(TypeKind kind) {
+  using enum TypeKind;
+  return kind == kDecimal || kind == kBool || kind == kDate || kind == kTimestamp || kind == kTimestampTz;
+}
+
+// Whether a column of the kind `declared` takes every value of the kind `surveyed`.
+bool holds_kind(TypeKind declared, TypeKind surveyed) {
+  using enum TypeKind;
+  if (declared == kTimestampTz) return surveyed == kDate || surveyed == kTimestamp || surveyed == kTimestampTz;
+  return declared == surveyed || (declared == kTimestamp && surveyed == kDate);
+}
+
 class LoadPlanner {
  public:
   LoadPlanner(const CopyOptions& options, json::object survey, const json::object& table)
@@ -109,9 +123,10 @@ class LoadPlanner {
     SLUICE_TRY(const json::array key, choose_key());
     leave_out_null_fields(key);
     const json::array originals = keep_nanoseconds(key);
-    const char* const mode = options_.replace ? "replace" : options_.append ? "append" : options_.upsert ? "upsert" : "create";
+    const char* const mode = load_mode(options_);
     json::array loaded;
     json::array shown;
+    json::array plan_texts;
     for (Column& column : columns_) {
       const json::value name = column.is_generated() || column.is_left_out ? json::value() : json::value(column.name);
       const std::string native = column.existing == nullptr || column.is_retyped ? "" : plan_string(*column.existing, "native");
@@ -120,6 +135,7 @@ class LoadPlanner {
                                       {"type", native.empty() ? column.type : native},
                                       {"is_new", column.existing == nullptr},
                                       {"note", note_on(column)}});
+      if (may_reject_text(column)) plan_texts.emplace_back(column.source);
       column.surveyed->as_object()["name"] = name;
       column.surveyed->as_object()["type"] = column.type;
       if (!name.is_null())
@@ -137,6 +153,7 @@ class LoadPlanner {
                             {"columns", shown},
                             {"notes", notes_}}};
     plan.text = text_of(shown);
+    plan.text_columns = std::move(plan_texts);
     return plan;
   }
 
@@ -174,7 +191,10 @@ class LoadPlanner {
     }
     std::erase(unfilled, "");
     if (unfilled.empty()) return {};
-    if (unfilled.size() == existing.size()) {
+    const auto is_matched = [](const Column& column) {
+      return column.existing != nullptr && value_field(*column.surveyed, "is_file") != true;
+    };
+    if (std::ranges::none_of(columns_, is_matched)) {
       return fail(
           Error(CopyErrc::kFailed, fmt::format("no column of the input matches table {}; nothing was copied", table_name_))
               .with("the input has", fmt::to_string(fmt::join(sources, ", ")))
@@ -204,7 +224,10 @@ class LoadPlanner {
     for (const std::string& assignment : options_.types) {
       const std::size_t equals = assignment.rfind('=');
       if (equals == std::string::npos) return fail(Errc::kInvalidArgument, "write --type COLUMN=TYPE, such as --type zip=text");
-      SLUICE_TRY(Column* const column, find("--type", assignment.substr(0, equals)));
+      const Result<Column*> found = find("--type", assignment.substr(0, equals));
+      // The same command loads each day's files, and today's may lack the column.
+      if (!found && found.error().is(Errc::kInvalidArgument) && selects_files(options_) && table_exists()) continue;
+      SLUICE_TRY(Column* const column, found);
       SLUICE_TRY(column->type, requested_type(assignment.substr(equals + 1)));
       column->is_requested = true;
     }
@@ -218,6 +241,24 @@ class LoadPlanner {
     return fail(survey_failure(options_, tie));
   }
 
+  [[nodiscard]] bool has_guessed_type(const Column& column) const {
+    return column.existing != nullptr && is_guessed_kind(plan_kind(plan_string(*column.existing, "type"))) &&
+           (value_field(table_, "is_ours") == true || value_field(*column.existing, "widens") == true);
+  }
+
+  [[nodiscard]] bool may_reject_text(const Column& column) const {
+    const bool has_text = value_field(*column.surveyed, "has_text") == true && changed_identifier(*column.surveyed, column.type) == nullptr;
+    return has_text && has_guessed_type(column) && !column.is_retyped && !column.is_requested;
+  }
+
+  // Whether the input has values that an earlier guess would reject or change. With --bad-rows, a stray text is a bad row instead.
+  [[nodiscard]] bool outgrows(const Column& column, const std::string& declared) const {
+    if (changed_identifier(*column.surveyed, declared) != nullptr) return true;
+    if (!has_guessed_type(column) || !value_field(*column.surveyed, "tie").is_null()) return false;
+    if (plan_kind(column.type) != TypeKind::kString) return !holds_kind(plan_kind(declared), plan_kind(column.type));
+    return value_field(*column.surveyed, "has_text") == true && options_.bad_rows.empty();
+  }
+
   Result<void> follow_table(Column& column) const {
     const std::string declared = plan_string(*column.existing, "type");
     // A SQLite column without a type stores any value.
@@ -227,10 +268,24 @@ class LoadPlanner {
     // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
     const bool leaves_text =
         plan_kind(declared) == TypeKind::kString && !is_same_kind && value_field(*column.surveyed, "typed_by_option") == true;
-    const bool needs_text = changed_identifier(*column.surveyed, declared) != nullptr;
-    column.is_retyped = options_.replace && value_field(table_, "is_ours") == true &&
-                        (column.is_requested ? column.type != declared : leaves_text || needs_text);
+    const bool is_ours = value_field(table_, "is_ours") == true;
+    if (options_.replace && is_ours) {
+      column.is_retyped = column.is_requested ? column.type != declared : leaves_text || outgrows(column, declared);
+    } else {
+      // Text keeps the rows that the table has.
+      column.is_retyped = column.is_requested && kind == TypeKind::kString && has_guessed_type(column);
+    }
     if (column.is_retyped) return {};
+    if (is_ours && !column.is_requested && kind == TypeKind::kTimestampTz && plan_kind(declared) == TypeKind::kTimestamp) {
+      return fail(Error(CopyErrc::kFailed, fmt::format("column {} of table {} has no time zone, so the input's times would be changed; "
+                                                       "nothing was copied",
+                                                       column.name, table_name_))
+                      .with("hint", fmt::format("To keep the zones, pass --type '{0}=text'. To drop them, pass --type '{0}=timestamp'.",
+                                                column.source)));
+    }
+    // A few new rows may have nothing but NA in a column of numbers.
+    if (selects_files(options_) && plan_kind(declared) == TypeKind::kDecimal && value_field(*column.surveyed, "is_missing") == true)
+      column.surveyed->at("spelling").as_object()["missing"] = true;
     // Only the user may decide that 007 is a number. The source checks each value, because the survey reads no values of Parquet or Avro.
     if (!column.is_requested && kind == TypeKind::kString && value_field(*column.existing, "widens") == true) {
       column.surveyed->as_object()["rejects_padded"] = true;
@@ -289,8 +344,9 @@ class LoadPlanner {
     if (column.is_generated()) return "not loaded, because the table computes it";
     const json::value& surveyed = *column.surveyed;
     const bool is_text = plan_kind(column.type) == TypeKind::kString;
-    const bool is_inferred = column.existing == nullptr && !column.is_requested;
+    const bool is_inferred = (column.existing == nullptr || column.is_retyped) && !column.is_requested;
     std::vector<std::string> parts;
+    if (value_field(surveyed, "is_file") == true) parts.emplace_back("the name of the row's file");
     if (column.name != column.source) parts.push_back(fmt::format("from \"{}\"", column.source));
     if (column.existing == nullptr && table_exists()) parts.emplace_back("a new column, which is added to the table");
     if (plan_kind(plan_string(surveyed, "type")) == TypeKind::kTimestampTz && plan_kind(column.type) == TypeKind::kTimestamp)

@@ -13,10 +13,12 @@ namespace sluice::app {
 
 // docs/internals/copy.md describes the JSON.
 struct LoadPlan {
-  boost::json::object source{};  // the survey's result, with the final `name` and `type` of each column
-  boost::json::object load{};    // the `mode`, `key` and `columns` of the sink's setting `load`
-  boost::json::object shown{};   // for --json
-  std::string text{};            // for the terminal
+  boost::json::object source{};       // the survey's result, with the final `name` and `type` of each column
+  boost::json::object load{};         // the `mode`, `key` and `columns` of the sink's setting `load`
+  boost::json::object shown{};        // for --json
+  std::string text{};                 // for the terminal
+  boost::json::array text_columns{};  // the input has text for them, and Sluice has guessed another type
+  boost::json::value selection{};     // what the survey says about the files, if it has listed them
 };
 
 // `survey` is the result of the source's action. `table` is that of the step `describe`, or has only `name` if the sink has no such step.

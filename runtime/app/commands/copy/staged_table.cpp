@@ -12,6 +12,7 @@
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/bad_rows.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/load_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
@@ -41,6 +42,7 @@ class StagedTable final : public Publication {
   [[nodiscard]] bool is_direct() const;
   [[nodiscard]] Result<json::value> step(const char* name, json::object arguments = {});
   [[nodiscard]] Result<void> note(const char* member, json::value value);
+  void note_files(const LoadPlan& plan);
   [[nodiscard]] Result<std::string> status();
   [[nodiscard]] Result<void> discard();
   // Runs after the last row, while the sink is still open.
@@ -92,12 +94,17 @@ Result<json::object> StagedTable::describe() {
 Result<void> StagedTable::check_may_fill() {
   const json::value table = table_;
   const CopyOptions& options = job_.options;
+  SLUICE_CHECK(check_ledger(options, table));
   const json::value& has_rows = value_field(table, "has_rows");
   if (value_field(table, "exists") != true || has_rows == false || options.replace || options.append || options.upsert) return {};
+  if (options.new_files && has_known_files(options, table)) return {};
   return fail(Error(CopyErrc::kNotEmpty,
                     fmt::format("table {} {}; nothing was copied", text_field(table, "name"),
                                 has_rows.is_null() ? "may already have rows, which this user cannot read" : "already has rows"))
-                  .with("hint", "Pass --append to add the rows, --upsert to update them by key, or --replace."));
+                  .with("hint", options.new_files
+                                    ? "Sluice does not know which files they came from. Pass --append to add all files to them, "
+                                      "--upsert to update them by key, or load all files once with --replace."
+                                    : "Pass --append to add the rows, --upsert to update them by key, or --replace."));
 }
 
 Result<std::string> StagedTable::status() {
@@ -116,11 +123,13 @@ Result<void> StagedTable::discard() {
 
 Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
   const auto command = [](const CopyAttempt& each) { return std::tie(each.input, each.options, each.replaces, each.appends); };
-  const bool is_same = !job_.options.fresh && command(wanted) == command(attempt_);
+  // A bucket has no digest, and may have gained objects.
+  const bool may_lack_files = selects_files(job_.options) && job_.paths.empty();
+  const bool is_same = !job_.options.fresh && !may_lack_files && command(wanted) == command(attempt_);
   // Whatever its other options, an append would repeat the rows of a published load.
-  const bool may_repeat = !job_.options.fresh && job_.options.append && wanted.input == attempt_.input;
+  const bool may_repeat = !job_.options.fresh && job_.options.append && !selects_files(job_.options) && wanted.input == attempt_.input;
   SLUICE_TRY(const std::string found, is_same || may_repeat ? status() : Result<std::string>("none"));
-  if (found == "unknown" && job_.options.append) {
+  if (found == "unknown" && may_repeat) {
     return fail(copy_failure("destination", "", "an earlier run was stopped while it committed, so the table has all of its rows or none",
                              "Look at the table. If the rows are missing, pass --fresh."));
   }
@@ -137,7 +146,8 @@ Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
     }
     return Earlier::kPublished;
   }
-  SLUICE_CHECK(check_may_fill());
+  // The earlier run's commit may have ended after the table was described.
+  if (!selects_files(job_.options)) SLUICE_CHECK(check_may_fill());
   state_.resumes = found == "staged" && is_same && is_same_table;
   if (!state_.resumes) {
     SLUICE_CHECK(discard());
@@ -148,15 +158,27 @@ Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
   return Earlier::kResumed;
 }
 
+void StagedTable::note_files(const LoadPlan& plan) {
+  const json::value table = table_;
+  const bool has_known = has_known_files(job_.options, table);
+  json::object& state = attempt_.load.as_object();
+  state["text_columns"] = plan.text_columns;
+  state["ledger"] = json::object{{"has_files", true},
+                                 {"skips_files", has_known && selects_files(job_.options) && !job_.options.replace},
+                                 {"forgets", !has_known},
+                                 {"last_entry", number_or_zero(value_field(table, "known"), "last_entry")}};
+}
+
 Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
   const std::string identity = fmt::format("{:?} {::?} {:?} {::?} {:?} {}", job_.source.identity, job_.paths, job_.destination.identity,
                                            job_.options.destination_settings, job_.schema, json::serialize(table_.at("name")));
   attempt_.load = json::object{{"table", table_}, {"ends", fmt::format("{:016x}", xxh3_64(as_bytes(identity)))}};
-  json::object setting{{"mode", unplanned_mode(job_.options)}, {"direct", true}};
+  json::object setting{{"mode", load_mode(job_.options)}, {"direct", true}};
   bool is_partial_update = false;
   if (plan) {
-    if (plan->shown.at("rows") == 0 && (has_columns(*plan) || !job_.paths.empty())) {
-      if (job_.options.replace && table_.at("has_rows") != false)
+    attempt_.load.as_object()["selection"] = plan->selection;
+    if (plan->shown.at("rows") == 0 && (has_columns(*plan) || !job_.paths.empty() || selects_files(job_.options))) {
+      if (job_.options.replace && job_.options.round.empty() && table_.at("has_rows") != false)
         return fail(copy_failure("source", "", "the input has no rows", "").with("note", kLoadUnchanged));
       is_empty_ = true;
       return false;
@@ -164,11 +186,13 @@ Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
     SLUICE_CHECK(adopt_plan(state_.console, job_.options, state_.work, *plan, attempt_));
     if (has_columns(*plan)) {
       setting = plan->load;
+      note_files(*plan);
       // A staging table cannot tell a missing value from a default.
       is_partial_update = job_.options.upsert && plan->source.contains("is_sparse") && table_.at("has_rows") != false;
       setting["direct"] = is_partial_update || !job_.options.bad_rows.empty();
     } else if (!attempt_.options.empty()) {
-      return fail(copy_failure("source", "", "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
+      const char* const cause = number_or_zero(plan->selection, "known") == 0 && !job_.options.round.empty() ? kNoColumnsCause : "";
+      return fail(copy_failure("source", cause, "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
     }
   }
   // The attempt comes first, so that a later run finds the staging table.
@@ -193,13 +217,18 @@ Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
 }
 
 Result<void> StagedTable::complete(pipeline::Supervisor& supervisor, const store::Store& store, const CopyOutcome& outcome) {
-  SLUICE_CHECK(state_.check_input_unchanged("Run the command again."));
+  // The next load takes the files that arrive meanwhile, and it adds to the bad rows, because it does not read these again.
+  const bool is_selective = selects_files(job_.options);
+  const bool checks_list = is_selective && !job_.paths.empty();
+  SLUICE_CHECK(checks_list ? check_selection_unchanged(state_.work.path()) : state_.check_input_unchanged("Run the command again."));
   const std::filesystem::path& file = job_.options.bad_rows;
-  SLUICE_TRY(const std::uint64_t bad_rows, file.empty() ? Result<std::uint64_t>(0) : write_bad_rows(store, attempt_.run, file));
+  const std::string table = is_selective && !job_.input.directory.empty() ? job_.table : "";
+  SLUICE_TRY(const std::uint64_t bad_rows,
+             file.empty() ? Result<std::uint64_t>(0) : write_bad_rows(store, attempt_.run, file, is_selective, table));
   const std::uint64_t rows = attempt_.plan.is_null() ? outcome.rows : number_or_zero(attempt_.plan, "rows") - bad_rows;
   const bool replaces_rows = job_.options.replace && attempt_.load.at("table").at("has_rows") != false;
   if (rows == 0 && bad_rows == 0 && !replaces_rows) return {};
-  if (rows == 0)
+  if (rows == 0 && (!is_selective || replaces_rows))
     return fail(copy_failure("source", "", bad_rows == 0 ? "the input has no rows" : "every row was rejected; see " + file.string(), ""));
   attempt_.load.as_object()["bad_rows"] = bad_rows;
   SLUICE_CHECK(note("rows", rows));
@@ -229,6 +258,10 @@ Result<void> StagedTable::commit(const CopyOutcome& outcome) {
   if (found == "unknown")
     return fail(std::move(failure->with("note", "the table has all of the new rows or none; run the same command again")));
   if (!may_resume) std::ignore = discard();
+  std::string types;
+  for (const json::value& name : array_field(attempt_.load, "text_columns"))
+    types += fmt::format(" --type '{}=text'", std::string_view(name.as_string()));
+  if (!may_resume && !types.empty()) failure->with("to store the input's text", "pass" + types);
   return fail(std::move(
       failure->with("note", value_field(value_field(attempt_.load, "table"), "exists") == true ? kLoadUnchanged : "nothing was copied")));
 }
@@ -253,6 +286,8 @@ Result<CopySummary> StagedTable::publish(CopyOutcome outcome) {
   if (!is_published_) SLUICE_CHECK(commit(outcome));
   if (job_.options.replace && routes_records(job_))
     state_.warnings.emplace_back("--replace cannot empty the tables that the records choose, so any rows that they had are still there");
+  if (std::string text = repetition_warning(job_.options, value_field(attempt_.load, "selection")); !text.empty())
+    state_.warnings.push_back(std::move(text));
   SLUICE_CHECK(clean_up());
   return summary();
 }
@@ -263,11 +298,22 @@ CopySummary StagedTable::summary() const {
   const std::string name = routes_records(job_) ? job_.table : std::string(attempt_.load.at("table").at("name").as_string());
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
-  if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
+  if (rows == 0 && bad_rows == 0 && attempt_.load.at("table").at("exists") != true)
+    text = "The input has no rows, so no table was created.";
+  const json::value& selection = value_field(attempt_.load, "selection");
+  if (selects_files(job_.options)) text += selection_summary(selection);
   const std::string file = job_.options.bad_rows.empty() ? "the earlier run's file" : job_.options.bad_rows.string();
   if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), file);
   CopySummary result{.rows = rows, .tables = {{table, rows}}, .text = printable(text) + "\n"};
   if (!job_.options.bad_rows.empty()) result.details["bad_rows"] = bad_rows;
+  if (selects_files(job_.options)) {
+    result.details["loaded_files"] = is_empty_ ? 0 : number_or_zero(selection, "loaded");
+    result.details["skipped_files"] = number_or_zero(selection, "known");
+  }
+  if (!job_.options.round.empty()) {
+    result.details["held"] = array_field(selection, "held");
+    result.details["waits"] = !array_field(selection, "unfinished").empty();
+  }
   return result;
 }
 

@@ -19,6 +19,7 @@
 #include "runtime/app/commands/copy/batch_writes.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/commands/copy/staged_table.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
@@ -105,13 +106,14 @@ Result<void> TableLoads::prepare(InputTables tables) {
   std::error_code error;
   if (tables.several.empty() && !fs::exists(root, error)) return {};
   // A replace or an upsert is repeated, because the table may have changed since.
-  if (tables.several.empty() || options.fresh || options.replace || options.upsert || options.dry_run) {
+  if (tables.several.empty() || options.fresh || options.replace || options.upsert || options.dry_run || selects_files(options)) {
     SLUICE_CHECK(work_.discard_attempt());
     fs::remove_all(root, error);
   }
   report_ = std::move(tables.report);
   for (json::value& table : tables.several) {
-    SLUICE_TRY(const std::string digest, job_.paths.empty() ? Result<std::string>("") : input_digest(paths_of_table(table)));
+    SLUICE_TRY(const std::string digest,
+               job_.paths.empty() || selects_files(options) ? Result<std::string>("") : input_digest(paths_of_table(table)));
     const std::string identity = digest + json::serialize(table.at("name")) + json::serialize(table.at("files"));
     Load& load = loads_.emplace_back(Load{std::move(table), root / fmt::format("{:016x}", xxh3_64(as_bytes(identity)))});
     load.printed = read_table_file(load.directory / kTableResultFile);
@@ -153,6 +155,7 @@ Result<void> TableLoads::run_child(Load& load) const {
 Result<void> TableLoads::collect_bad_rows() const {
   const fs::path& path = job_.options.bad_rows;
   std::error_code ignored;
+  if (selects_files(job_.options)) return {};  // each child has added to it
   if (path.empty() || job_.options.dry_run || (fs::exists(path, ignored) && !fs::is_regular_file(path, ignored))) return {};
   std::ofstream all(path);
   for (const Load& load : loads_) {

@@ -24,6 +24,7 @@ struct CopyAttempt {
   std::string input{};  // see input_digest()
   bool replaces = false;
   bool appends = false;
+  bool is_loop = false;       // of a --follow whose loads have their own attempts
   std::int64_t edition = 0;   // 0 if an earlier release began it
   std::string options{};      // see plan_options()
   boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan

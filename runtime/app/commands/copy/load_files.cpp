@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/load_files.hpp"
+
+#include <algorithm>
+#include <limits>
+
+#include <sys/stat.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include <sluice/base64.hpp>
+
+#include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/endpoints.hpp"
+#include "runtime/app/commands/copy/input_tables.hpp"
+#include "runtime/app/commands/copy/load_options.hpp"
+#include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/app/commands/copy/staged_table.hpp"
+#include "runtime/app/commands/copy/table_name.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/files.hpp"
+
+namespace sluice::app {
+namespace fs = std::filesystem;
+namespace json = boost::json;
+namespace {
+
+constexpr const char* kSelectionFile = "loaded-files.json";
+constexpr std::uint64_t kSelectionBytesMax = 1ULL << 30U;
+// A load that skips nothing compares its files only with the most recent ones, so that it does not slow down over the years.
+constexpr std::int64_t kRecentEntries = 10'000;
+
+// The directory that the names of the input's files are relative to. It ends with a slash.
+std::string directory_of_source(const CopyJob& job) {
+  std::error_code ignored;
+  if (job.source.kind != CopyAddress::Kind::kLocal) {
+    const std::string key = fmt::format("s3://{}/{}", std::string_view(job.source.settings.at("bucket").as_string()), job.source.path);
+    const std::size_t wildcard = key.find_first_of(kCopyWildcards);
+    return wildcard != std::string::npos ? key.substr(0, key.rfind('/', wildcard) + 1) : key.ends_with('/') ? key : key + '/';
+  }
+  std::string common;
+  // The job's `paths` may be only those of one table.
+  std::vector<fs::path> paths{job.source.path};
+  for (std::size_t i = 0; i + 1 < job.options.rest.size(); ++i)
+    paths.push_back(fs::absolute(job.options.rest[i], ignored).lexically_normal());
+  for (fs::path& directory : paths) {
+    while (!fs::is_directory(directory, ignored) && directory.has_relative_path()) directory = directory.parent_path();
+    const std::string own = directory / "";
+    common = common.empty() ? own : std::string(common.begin(), std::ranges::mismatch(common, own).in1);
+  }
+  return common.substr(0, common.rfind('/') + 1);
+}
+
+std::string source_digest(const CopyJob& job) {
+  return fmt::format("{:016x}", xxh3_64(as_bytes(job.source.identity)));
+}
+
+// Whether the table has files from the SOURCE of `whole`.
+Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, const WorkDirectory& work, const json::value& table) {
+  SLUICE_TRY(CopyJob job, make_copy_job(options_for_table(whole.options, table), config::process_environment()));
+  job.input.is_named_by_file = true;
+  CopyEndpoints endpoints(job, work);
+  CopyState state{.console = console, .job = job, .work = work, .endpoints = endpoints};
+  state.attempt = {.slot = work.slot_name(), .edition = job.request.edition};
+  const std::unique_ptr<Publication> publication = make_staged_table(state);
+  std::ignore = publication->adopt();
+  SLUICE_CHECK(state.configure());
+  SLUICE_TRY(const json::value described, publication->describe());
+  if (value_field(described, "exists") != true || number_or_zero(value_field(described, "known"), "files") == 0) return false;
+  SLUICE_TRY(const std::string entries, files::read(work.path() / "known-files.json", kSelectionBytesMax));
+  return entries.contains(source_digest(whole));
+}
+
+std::string selection_names(const json::value& selection, std::string_view member) {
+  return fmt::to_string(fmt::join(json::value_to<std::vector<std::string>>(json::value(array_field(selection, member))), ", "));
+}
+
+}  // namespace
+
+bool has_known_files(const CopyOptions& options, const json::value& table) {
+  return number_or_zero(value_field(table, "known"), "files") > 0 && value_field(table, "exists") == true &&
+         (value_field(table, "has_rows") != false || options.round == kLaterRound);
+}
+
+Result<void> check_ledger(const CopyOptions& options, const json::value& table) {
+  if (!selects_files(options) || !value_field(table, "known").is_null()) return {};
+  return fail(copy_failure("destination", kNoLedgerCause, "this user may not use the table sluice_load_files, which lists the loaded files",
+                           "Let a user who may create tables run one load, and then grant SELECT, INSERT and DELETE on that table."));
+}
+
+json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const json::value& state) {
+  const json::value& stored = value_field(state, "ledger");
+  json::object setting = stored.is_object() ? stored.get_object() : json::object();
+  setting["directory"] = work.path().string();
+  // A dry run must not create the ledger.
+  setting["is_required"] = selects_files(options) && !options.dry_run;
+  setting["entries_max"] = selects_files(options)             ? std::numeric_limits<std::int64_t>::max()
+                           : options.append || options.upsert ? kRecentEntries
+                                                              : 0;
+  return setting;
+}
+
+Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
+                                 const std::vector<json::value>& tables) {
+  const CopyOptions& options = job.options;
+  const auto is_own = [&](const json::value& table) { return table.at("name") == json::value(job.table); };
+  if (!options.new_files || !options.tables.empty() || options.one_table || tables.empty() || std::ranges::any_of(tables, is_own))
+    return false;
+  SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, json::object{{"name", job.table}}));
+  if (!is_one_table) return tables.size() == 1 ? has_files_of_source(console, job, work, tables.front()) : Result<bool>(false);
+  if (tables.size() == 1) return false;
+  json::array names;
+  for (const json::value& table : tables) names.push_back(table.at("name"));
+  return fail(copy_failure("source", "",
+                           fmt::format("{} now holds several tables ({}), but its earlier files are in table {}", job.source.shown,
+                                       listed_names(names), job.table),
+                           "Pass --one-table to add all files to it. Or drop or rename it, and each table gets all its files."));
+}
+
+json::value prepare_selection(const CopyJob& job, const fs::path& work, const json::value& table) {
+  const CopyOptions& options = job.options;
+  if (!job.is_sql_load() && options.file_column.empty()) return nullptr;
+  std::error_code reported_by_survey;
+  for (const char* name : {kSelectionFile, "new-rows"}) fs::remove_all(work / name, reported_by_survey);
+  return json::object{{"mode", !options.round.empty() ? "follow"
+                               : options.new_files    ? "new"
+                                                      : "all"},
+                      {"directory", work.string()},
+                      {"has_known", has_known_files(options, table) && !options.replace},
+                      {"upserts", options.upsert},
+                      {"root", directory_of_source(job)},
+                      {"origin", job.source.is_spooled ? job.source.shown : ""},
+                      {"source", source_digest(job)}};
+}
+
+Result<json::value> selected_inputs(const fs::path& work) {
+  SLUICE_TRY(const std::string text, files::read(work / kSelectionFile, kSelectionBytesMax));
+  boost::system::error_code invalid;
+  json::value list = json::parse(text, invalid);
+  if (invalid || !value_field(list, "inputs").is_array())
+    return fail(Errc::kDecode, fmt::format("{} is corrupt; pass --fresh", (work / kSelectionFile).string()));
+  return std::move(list.at("inputs"));
+}
+
+Result<void> check_selection_unchanged(const fs::path& work) {
+  SLUICE_TRY(const json::value inputs, selected_inputs(work));
+  for (const json::value& input : inputs.get_array()) {
+    if (value_field(input, "stamp") == "") continue;
+    struct stat facts{};
+    const bool exists = stat(base64_decode(input.at("path").as_string()).value_or("").c_str(), &facts) == 0;
+    // As file_source writes it.
+    const std::string stamp = fmt::format("{} {} {}.{}", facts.st_ino, facts.st_size, facts.st_ctim.tv_sec, facts.st_ctim.tv_nsec);
+    if (!exists || value_field(input, "stamp") != json::value(stamp))
+      return fail(copy_failure("source", "", text_field(input, "shown") + " has changed during the copy", "Run the command again."));
+  }
+  return {};
+}
+
+std::string repetition_warning(const CopyOptions& options, const json::value& selection) {
+  const std::size_t named = array_field(selection, "repeated").size();
+  if (named == 0 || !options.append) return "";
+  const std::uint64_t more = number_or_zero(selection, "known") - named;
+  return fmt::format("the table already had the rows of {}{}, and gets them again; --new-files skips such files",
+                     selection_names(selection, "repeated"), more > 0 ? fmt::format(" and {} more", more) : "");
+}
+
+std::string selection_summary(const json::value& selection) {
+  const std::uint64_t skipped = number_or_zero(selection, "known");
+  std::string text = skipped == 0 ? "" : fmt::format(" Skipped {} that the table has already.", counted_noun(skipped, "file"));
+  if (const std::string names = selection_names(selection, "unfinished"); !names.empty())
+    text += fmt::format(" The last row of {} is still being written, and is left for the next load.", names);
+  return text;
+}
+
+}  // namespace sluice::app

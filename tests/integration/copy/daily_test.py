@@ -1,0 +1,82 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs daily_cases.py on PostgreSQL, MariaDB and SQLite, with the cases that only one of them has."""
+from tests.integration.copy.daily_cases import Daily, DailyFaults, ServerDaily
+from tests.integration.copy.load_cases import LEDGER
+from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
+
+
+class Postgres(ServerDaily, PostgresCase):
+    def grant(self, user, privileges, table):
+        self.sql(f"GRANT {privileges} ON {table} TO {user}")
+
+    def test_the_slower_of_two_loads_adds_nothing(self):
+        self.sql("""CREATE TABLE gate (); INSERT INTO gate DEFAULT VALUES;
+                    CREATE FUNCTION pass_gate() RETURNS boolean LANGUAGE plpgsql AS
+                      $$ BEGIN WHILE current_setting('application_name') = 'slow' AND EXISTS (TABLE public.gate) LOOP PERFORM pg_sleep(0.05);
+                         END LOOP; RETURN true; END $$;
+                    CREATE TABLE t (id int CHECK (id > 0 AND pass_gate()), v text)""")
+        self.write("t/a.csv", "id,v\n1,a\n")
+        slow = self.start("t", f"{self.url}?application_name=slow", "--new-files")
+        wait_for(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the staged row")
+        self.new_files()
+        self.sql("DELETE FROM gate")
+        self.assertIn("meanwhile", self.finish(slow, 1)[1])
+        self.assertEqual(self.rows(), "1|a")
+
+    def test_a_plain_load_gives_a_subscriber_no_new_table(self):
+        self.sql("CREATE PUBLICATION everything FOR ALL TABLES")
+        self.load("id,v\n1,a\n")
+        self.assertEqual(self.tables(), ["t"])
+
+    def test_a_follow_without_the_ledger_streams(self):
+        self.sql("CREATE TABLE t (id int, v text)")
+        self.write("t/a.csv", "id,v\n1,a\n")
+        self.follow("--source-option", "start_from=earliest")
+        self.arrives("1|a")
+        self.stop()
+        self.become("streamer", "ALL")
+        self.sql("GRANT ALL ON sluice_offsets TO streamer; TRUNCATE t")
+        self.follow()
+        self.arrives("1|a")
+        self.stop()
+        self.assertIn("began by streaming", self.refusal("t", self.url, "--follow", "--snake-case"))
+        self.grow("t/a.csv", "2,b\n")
+        self.follow()
+        self.arrives("1|a\n2|b")
+        self.stop()
+        self.assertNotIn(LEDGER, self.tables())
+
+
+class Mysql(ServerDaily, MysqlCase):
+    def grant(self, user, privileges, table):
+        self.sql(f"GRANT {privileges} ON shop.{table} TO {user}")
+
+
+class Sqlite(Daily, SqliteCase):
+    def test_the_options_need_a_load(self):
+        self.write("t/a.csv", "id,v\n1,a\n")
+        for arguments in (["out/", "--new-files"], ["out/", "--follow", "--file-column", "file"],
+                          [self.url, "--new-files", "--destination-option", "create_tables=false"],
+                          [self.url, "--follow", "--upsert", "--source-option", "start_from=latest"]):
+            self.refusal("t", *arguments, code=2)
+        self.copy("t", "out.csv", "--file-column", "file")
+        self.assertEqual((self.root / "out.csv").read_text().split(), ["id,v,file", "1,a,a.csv"])
+        self.assertEqual(self.copy("t", self.url, "--follow", "--dry-run")["plan"]["rows"], 1)
+
+
+class PostgresFaults(DailyFaults, PostgresCase):
+    pass
+
+
+class MysqlFaults(DailyFaults, MysqlCase):
+    pass
+
+
+class SqliteFaults(DailyFaults, SqliteCase):
+    pass
+
+
+if __name__ == "__main__":
+    main()
