@@ -282,7 +282,7 @@ class Daily(DailyHelpers):
         self.deliver("t/a.csv", "id,v\n1,a\n2,b\n")
         self.arrives("0|old\n1|a\n2|b\n3|c")
         self.deliver("t/c.csv", "id,v\nfour,d\n")
-        self.until(lambda: "four" in self.log.read_text(), "the second error")
+        self.until(lambda: "row 1 of the input" in self.log.read_text(), "the second error")
         self.stop(code=1)
 
     def test_a_followed_log_arrives_once_through_its_rotations(self):

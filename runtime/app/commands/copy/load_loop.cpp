@@ -59,7 +59,7 @@ class StopSignals {
   [[nodiscard]] bool has_come() const { return count_ > 0; }
 
   // Ends early at a signal.
-  void sleep(std::chrono::nanoseconds pause) {
+  void wait_for(std::chrono::nanoseconds pause) {
     const timespec timeout{.tv_sec = pause.count() / 1'000'000'000, .tv_nsec = pause.count() % 1'000'000'000};
     if (sigtimedwait(&signals_, nullptr, &timeout) > 0 && count_++ == 0) first_at_ = std::chrono::steady_clock::now();
   }
@@ -69,7 +69,7 @@ class StopSignals {
     std::stop_source stop;
     auto result = std::async(std::launch::async, work, stop.get_token());
     while (result.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
-      sleep({});
+      wait_for({});
       if (count_ > 1 || (count_ == 1 && std::chrono::steady_clock::now() >= first_at_ + grace)) stop.request_stop();
     }
     return result.get();
@@ -116,7 +116,7 @@ class LoadLoop {
         due = is_complete ? Steady::time_point::max() : Steady::now() + pause;
         if (!result) rest = std::max<std::chrono::nanoseconds>(rest, Steady::now() - began);
       }
-      if (!signals_.has_come()) signals_.sleep(rest);
+      if (!signals_.has_come()) signals_.wait_for(rest);
     }
     if (failure_) return fail(*failure_);
     print_summary();
