@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 
@@ -41,7 +42,8 @@ bool is_boolean_word(std::string_view text) {
 }
 
 bool is_missing_word(std::string_view text) {
-  return text == "NA" || text == "N/A" || text == "n/a" || text == "#N/A" || text == "null" || text == "NULL";
+  constexpr auto kWords = std::to_array<std::string_view>({"NA", "N/A", "n/a", "#N/A", "null", "NULL"});
+  return std::ranges::find(kWords, text) != kWords.end();
 }
 
 std::string_view trim_cell(std::string_view cell) {
