@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <set>
 
@@ -38,6 +39,11 @@ std::optional<PlainNumber> read_plain_number(std::string_view text) {
 
 bool is_boolean_word(std::string_view text) {
   return text == "true" || text == "false" || text == "True" || text == "False" || text == "TRUE" || text == "FALSE";
+}
+
+bool is_missing_word(std::string_view text) {
+  constexpr auto kWords = std::to_array<std::string_view>({"NA", "N/A", "n/a", "#N/A", "null", "NULL"});
+  return std::ranges::find(kWords, text) != kWords.end();
 }
 
 std::string_view trim_cell(std::string_view cell) {

@@ -28,6 +28,7 @@ struct SurveyRules {
   const Options& options;
   bool keeps_bad_rows;
   std::vector<std::string> expected;
+  bool reads_sample = false;  // only enough to name the columns
   // The remaining rules are for a running connector.
   bool is_csv_only = false;   // other input is not tabular, and is not read
   bool may_continue = false;  // an incomplete last row does not count
@@ -37,11 +38,13 @@ struct SurveyRules {
 struct SurveyedFile {
   FileLayout layout = {};
   bool is_tabular = true;
+  bool has_header = true;
   std::uint64_t rows = 0;  // with the bad ones
   std::uint64_t bad_rows = 0;
   std::uint64_t repeated_headers = 0;  // not among the rows
   std::vector<std::string> notes = {};
   std::uint64_t end_offset = 0;  // of a CSV file's last surveyed line
+  std::uint64_t open_line = 0;   // with `may_continue`, where an incomplete last row of CSV begins
   std::string table = {};        // the name of an Avro file's records
 };
 

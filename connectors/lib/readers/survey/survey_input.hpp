@@ -11,6 +11,7 @@
 
 #include "connectors/lib/parquet/file_reader.hpp"
 #include "connectors/lib/readers/decompressor.hpp"
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/survey/legacy_text.hpp"
 
 namespace sluice::readers {
@@ -25,6 +26,24 @@ struct SurveyInput {
   std::function<std::string_view(std::uint64_t offset, std::uint64_t limit)> read = {};
   std::vector<parquet::PartitionColumn> partitions = {};
   Compression compression = Compression::kAuto;  // the setting
+  std::shared_ptr<const SheetFacts> sheet = {};
+  std::string path = {};     // as the source lists it
+  bool is_unpacked = false;  // `name` and `path` are temporary, and only `shown` identifies it in every run
+  // These are for the list of tables.
+  std::string unreadable = {};   // why a file was not unpacked
+  std::size_t sheet_number = 0;  // rises within a workbook
+  bool is_only_sheet = false;    // its workbook shows no other one
+  bool is_hidden = false;
+  // These are for a FileSelection.
+  std::string stamp = {};     // changes whenever the content does
+  std::string identity = {};  // stays through a rename; empty for an object
+  std::int64_t modified_us = 0;
+  bool is_matched = true;  // else it only lies beside the matching files, and may be a rotation of one
+  std::function<bool()> may_grow = {};
+  // Gets the decompressed chunks of each pass, and an empty one at the end.
+  std::function<void(std::uint64_t offset, std::string_view chunk)> on_content = {};
+
+  [[nodiscard]] bool is_object() const { return identity.empty(); }
 };
 
 class InputBytes {
@@ -40,9 +59,11 @@ class InputBytes {
  private:
   void fill();
   [[nodiscard]] std::string_view read();
+  [[nodiscard]] std::string_view decompress();
 
   const SurveyInput& input_;
   std::uint64_t offset_ = 0;
+  std::uint64_t content_offset_ = 0;
   std::string_view stored_;
   std::optional<Decompressor> decompressor_;
   std::string output_;

@@ -7,7 +7,9 @@
 #include <filesystem>
 #include <system_error>
 
+#include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
+#include "connectors/lib/readers/plan/plan.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -18,6 +20,19 @@ std::string anchored_exclusion(const std::string& pattern) {
   while (normal.starts_with("../")) normal.erase(0, 3);
   if (normal.ends_with('/')) normal += "**";
   return normal.starts_with('/') ? normal : "**/" + normal;
+}
+
+Listing planned_files(const readers::Plan& plan) {
+  Listing listing;
+  for (const auto& [name, input] : plan.inputs()) {
+    if (const std::optional<FileStatus> status = try_status_of_path(input.path)) {
+      listing.files.emplace(status->id, Listing::File{input.path, *status});
+      listing.devices.insert(status->id.device);
+    } else {
+      listing.problems.emplace(input.path, input.shown + " was deleted or moved during the copy");
+    }
+  }
+  return listing;
 }
 
 }  // namespace
@@ -54,6 +69,7 @@ bool PathPatterns::is_excluded(const std::string& path) const {
 }
 
 Listing PathPatterns::list() const {
+  if (reading_.plan && !reading_.plan->inputs().empty()) return planned_files(*reading_.plan);
   Listing listing;
   for (const auto& [pattern, globs] : paths_) {
     Found found;
@@ -67,6 +83,10 @@ Listing PathPatterns::list() const {
 }
 
 void PathPatterns::add_file(const Glob& glob, const std::string& path, const FileStatus& status, Listing& listing, Found& found) const {
+  if (reading_.list && reading_.list->find(path) == nullptr) {
+    found.file = true;
+    return;
+  }
   const bool is_parquet = readers::is_named_parquet(reading_, path);
   if (parquet::is_hidden(path, is_parquet, glob.components())) return;
   found.file = true;
@@ -95,7 +115,7 @@ void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std
   try {
     FileStatus status;
     if (!status_of_path(rooted, status)) return;
-    if (status.regular && glob.is_match(states) && !is_excluded(path)) add_file(glob, path, status, listing, found);
+    if (status.regular && glob.is_match(states) && (reading_.list || !is_excluded(path))) add_file(glob, path, status, listing, found);
     if (!status.directory || !glob.expects_more(states)) return;
     if (glob.expects_file(states)) {
       found.directory = true;

@@ -14,6 +14,7 @@
 #include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/staged_table.hpp"
+#include "runtime/app/commands/copy/table_loads.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
@@ -23,7 +24,7 @@ namespace json = boost::json;
 
 Result<CopyAttempt> CopyRun::new_attempt(const std::optional<CopyAttempt>& earlier) const {
   const CopyJob& job = state_.job;
-  SLUICE_TRY(std::string input, job.paths.empty() || job.options.follow ? Result<std::string>("") : input_digest(job.paths));
+  SLUICE_TRY(std::string input, job.paths.empty() || job.options.follow ? Result<std::string>("") : digest_of_input(job));
   return CopyAttempt{.run = random_copy_name(job.run_prefix()),
                      .slot = earlier ? earlier->slot : state_.work.slot_name(),
                      .began = format_rfc3339(system_clock().wall()),
@@ -113,14 +114,14 @@ Result<void> CopyRun::show_plan() {
     const std::string setting = setting_against_plan(job);
     notes.push_back(fmt::format("With {}, the sink decides the columns and their types.",
                                 setting.empty() ? "--follow" : "--destination-option " + setting));
-    shown = {{"table", table_.at("name")}, {"mode", unplanned_mode(job.options)}, {"columns", json::array()}};
+    shown = {{"table", table_.at("name")}, {"mode", load_mode(job.options)}, {"columns", json::array()}};
     text = fmt::format("Plan: load the input into {}.\n", printable(table_.at("name").as_string()));
   }
   for (const std::string& note : notes) {
     (shown["notes"].is_array() ? shown["notes"].get_array() : shown["notes"].emplace_array()).emplace_back(note);
     text += printable(note) + "\n";
   }
-  state_.console.print_result(json::object{{"dry_run", true}, {"plan", shown}}, text + "Nothing was copied.\n");
+  print_copy_result(state_.console, job, json::object{{"dry_run", true}, {"plan", shown}}, text + "Nothing was copied.\n");
   return {};
 }
 
@@ -155,7 +156,7 @@ ExitCode CopyRun::publish(CopyOutcome outcome) {
                       {"warnings", json::value_from(warnings)}};
   if (!state_.attempt.plan.is_null()) result["plan"] = state_.attempt.plan;
   result.insert(summary->details.begin(), summary->details.end());
-  console.print_result(result, summary->text);
+  print_copy_result(console, state_.job, result, summary->text);
   std::fflush(stdout);
   const Result<void> released = publication_->release();
   state_.work.remove_if_unused();
