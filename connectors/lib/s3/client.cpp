@@ -169,10 +169,17 @@ Upload Client::create_upload(const std::string& key, Fields headers) {
 
 void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes, bool only_new) {
   std::vector<std::string> etags;
-  for (std::size_t at = 0; at < body.size(); at += part_bytes) {
-    const Fields query{{"partNumber", std::to_string(etags.size() + 1)}, {"uploadId", upload.id}};
-    etags.push_back(send("PUT", upload.key, query, {}, body.substr(at, part_bytes)).header("ETag"));
-  }
+  // An empty object needs one part too.
+  for (std::size_t at = 0; at < body.size() || at == 0; at += part_bytes)
+    etags.push_back(upload_part(upload, etags.size() + 1, body.substr(at, part_bytes)));
+  join_parts(upload, etags, only_new);
+}
+
+std::string Client::upload_part(const Upload& upload, std::size_t number, std::string_view bytes) {
+  return send("PUT", upload.key, {{"partNumber", std::to_string(number)}, {"uploadId", upload.id}}, {}, bytes).header("ETag");
+}
+
+void Client::join_parts(const Upload& upload, const std::vector<std::string>& etags, bool only_new) {
   const std::string request = completion_request(etags);
   const auto complete = [&](Fields headers) {
     headers["content-type"] = "application/xml";

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/context.hpp>
 
@@ -52,6 +53,9 @@ class Client {
   [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);
   // Sends the body in parts and makes the object visible. With `only_new`, a server that has conditional writes replaces no object.
   void complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes, bool only_new = false);
+  // The two steps of complete_upload(). Parts count from 1. The first returns the part's ETag.
+  [[nodiscard]] std::string upload_part(const Upload& upload, std::size_t number, std::string_view bytes);
+  void join_parts(const Upload& upload, const std::vector<std::string>& etags, bool only_new);
   // Has no effect on an upload that is already completed or aborted.
   void abort_upload(const Upload& upload);
 

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice copy` to one file, to standard output and to a directory. Usage: export_test.py BUILD_DIR [unittest arguments]"""
+import gzip
 import json
 import signal
 import subprocess
@@ -98,9 +99,30 @@ class Exports(CopyCase):
         self.assertEqual((header, sorted(rows)), ("id\ttags\tzip", ["1\t\t", '2\t"[""x""]"\t', "3\t\t007"]))
         self.assertEqual(self.printed("b.csv", "--format", "jsonl"), '{"zip":"007","id":3}\n')
         self.assertEqual(self.printed("empty.csv"), "id,zip\n")
-        for *arguments, cause in (("b.csv", "--replace", "overlaps"), ("c.csv", "--append", "need a directory"), ("c.csv.gz", "gzip"), ("c.json", "--format"),
+        for *arguments, cause in (("b.csv", "--replace", "overlaps"), ("c.csv", "--append", "need a directory"), ("c.txt", "--format"),
                                   ("c.jsonl", "--spreadsheet", "CSV"), ("c.csv", "--query", "SELECT 1", "reads a database")):
             self.assertIn(cause, self.refusal("b.csv", *arguments, code=2))
+
+    def test_a_name_gives_the_format_and_the_compression(self):
+        self.write("t.csv", "id,v\n1,a\n2,\n")
+        self.copy("t.csv", "T.JSON.GZ")
+        self.assertEqual(json.loads(gzip.decompress((self.root / "T.JSON.GZ").read_bytes())), [{"id": 1, "v": "a"}, {"id": 2, "v": None}])
+        self.copy("t.csv", "lines.json", "--format", "jsonl")
+        self.assertEqual((self.root / "lines.json").read_text(), '{"id":1,"v":"a"}\n{"id":2,"v":null}\n')
+        for *arguments, cause in (("shop.duckdb", "shop.duckdb/"), ("out.sql", "--format", "jsonl", "a .sql file"), ("s3://lake/out.sql", "a .sql file"),
+                                  ("c.csv.bz2", "--format", "csv", ".gz or .zst"), ("c.parquet.gz", "--compression gzip"), ("c.gz", "--format"),
+                                  ("c.csv", "--compression", "gzip", "contradicts"), ("c.csv.gz", "--compression", "zstd", "contradicts"),
+                                  ("c.csv.gz", "--format", "json", "contradicts"), ("c.db", "--compression", "gzip", "files that are written")):
+            self.assertIn(cause, self.refusal("t.csv", *arguments, code=2))
+        self.assertEqual(self.names(), ["T.JSON.GZ", "lines.json", "t.csv"])
+        for name in ("shop.duckdb/", "backup.2026-03-01"):
+            self.copy("t.csv", name, "--format", "jsonl")
+        self.assertEqual(len(list(self.root.glob("*/t/*.txt"))), 2)
+
+    def test_each_table_gets_a_directory_of_csv_files(self):
+        self.sql("CREATE TABLE a AS SELECT '=1' v; CREATE TABLE b (id int, v text)")
+        self.copy(SHOP, "out/", "--format", "csv", "--spreadsheet")
+        self.assertEqual({path.parent.name: path.read_text() for path in self.root.glob("out/*/*.csv")}, {"a": "v\n'=1\n", "b": "id,v\n"})
 
     def test_a_directory_stays_one_and_its_tables_stay_apart(self):
         self.write("t.csv", "id\n1\n")

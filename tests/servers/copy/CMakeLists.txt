@@ -4,6 +4,7 @@ sluice_python_test(Copy.addresses addresses_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+sluice_python_test(Copy.formats formats_test.py PYTHON ${CMAKE_SOURCE_DIR}/tests/servers/parquet/python.sh)
 foreach(name IN ITEMS cuts hosted)
   sluice_python_test(Copy.${name} ${name}_test.py PYTHON /usr/bin/python3
     WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)

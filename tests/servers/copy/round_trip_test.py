@@ -36,8 +36,10 @@ class RoundTrip(CopyCase):
 
     def check(self, address, differences):
         """`differences` lists the cells in which the server finds that table b differs from table a."""
-        for output in ("a.csv", "a.jsonl", "a.parquet", "lake"):
-            for selection in ([], ["--query", "SELECT * FROM a"]):
+        whole, query = [], ["--query", "SELECT * FROM a"]
+        outputs = dict.fromkeys(("a.csv", "a.jsonl", "a.parquet", "lake"), (whole, query)) | {"a.json.gz": (whole,)}
+        for output, selections in (outputs | {kind + "/": (["--format", kind],) for kind in ("csv", "jsonl")}).items():
+            for selection in selections:
                 with self.subTest(output=output, selection=selection):
                     rows = self.copy(address, output, "--table", "a", "--replace", *selection)["rows"]
                     loaded = self.copy(output, address, "--table", "b", "--replace")

@@ -14,7 +14,6 @@
 
 #include <sluice/blocks/batch.hpp>
 #include <sluice/blocks/expander.hpp>
-#include <sluice/csv_writer.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/record_json.hpp>
 
@@ -24,6 +23,7 @@ namespace sluice::file_sink {
 namespace {
 
 using std::chrono::hours;
+using writers::TableFormat;
 
 bool is_out_of_space(int error_number) {
   return error_number == ENOSPC || error_number == EDQUOT || error_number == EFBIG;
@@ -113,26 +113,38 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
              "Maximum time between syncs to disk while records arrive.");
   b.optional("flush_bytes", &FileSinkConfig::flush_bytes, 4 * kMiB, {Size{1}, 256 * kMiB},
              "Write and sync as soon as this many bytes are buffered.");
-  b.optional("export", &FileSinkConfig::export_format, ExportFormat::kNone,
+  b.optional("export", &FileSinkConfig::export_format, TableFormat::kNone,
              "Set by `sluice copy`: overwrite the file with one table in this format. Such a job cannot resume.");
-  b.optional("export_columns", &FileSinkConfig::export_columns, "", {.min = 0, .max = 16U << 20U},
-             "Set by `sluice copy`: a JSON array with the `name` and `type` of each column, instead of the records' schema headers.");
+  b.optional("export_compression", &FileSinkConfig::export_compression, Compression::kNone,
+             "Set by `sluice copy`: the compression of an exported CSV or JSON file.");
+  b.optional("export_codec", &FileSinkConfig::export_codec, parquet::Codec::kSnappy,
+             "Set by `sluice copy`: the compression inside an exported Parquet file.");
+  b.optional("export_columns", &FileSinkConfig::export_columns, "", {.min = 0, .max = 16U << 20U}, writers::kExportColumnsDescription);
   b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
   b.section("csv", &FileSinkConfig::csv, "How to write CSV.");
 }
 
 void FileSinkConfig::validate() const {
   NameTemplate::refuse("/path", path);
-  if (export_format == ExportFormat::kParquet) parquet::require_library();
+  if (export_format == TableFormat::kParquet) parquet::require_library();
   if ((format == LineFormat::kCsv) == csv.columns.empty())
     throw ConfigError("/format", "format = \"csv\" and csv.columns must be set together");
-  if (!is_csv_delimiter(csv.delimiter)) {
-    throw ConfigError("/csv/delimiter", "the delimiter must be \"\\t\" or one punctuation character other than a quote");
-  }
+  if (export_compression != Compression::kNone && (export_format == TableFormat::kNone || export_format == TableFormat::kParquet))
+    throw ConfigError("/export_compression", "only an export as CSV or JSON has this setting");
+  csv.check();
   if (!path.starts_with('/') || path.ends_with('/')) {
     throw ConfigError("/path", fmt::format("\"{}\" is not an absolute file path", path),
                       "Name a file, not a directory. Relative paths work only in a connector file.");
   }
+}
+
+writers::ExportSettings FileSinkConfig::export_settings() const {
+  return {.path = path,
+          .format = export_format,
+          .compression = export_compression,
+          .csv = csv,
+          .parquet = {.codec = export_codec, .row_group_size = 16 * kMiB, .max_columns = 20'000},
+          .columns = export_columns};
 }
 
 std::string FileSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
@@ -141,15 +153,12 @@ std::string FileSink::act_detached(const Config& config, Context& context, const
     with_output_errors([&] { Output::forget_offsets(config.path, partitions); });
     return "{}";
   }
-  if (config.export_format == ExportFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
-  JsonDocument arguments;
-  return TableExport(config.path, config.export_format, config.csv, config.export_columns)
-      .finish(arguments.parse(request.arguments), context);
+  if (config.export_format == TableFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
+  return writers::TableExport(config.export_settings()).finish(request.arguments, context);
 }
 
 void FileSink::open() {
-  if (config_.export_format != ExportFormat::kNone)
-    export_.emplace(config_.path, config_.export_format, config_.csv, config_.export_columns);
+  if (config_.export_format != TableFormat::kNone) export_.emplace(config_.export_settings());
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
   const auto refuse = [](const char* code, const std::string& path, int error_number) {
     throw ConnectorError(code, fmt::format("cannot write to {}: {}", path, std::generic_category().message(error_number)),
@@ -206,20 +215,15 @@ std::uint64_t FileSink::take_over(const Assignment& part) {
 
 void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   context_.throw_if_cancelled();
-  if (export_) {
-    if (std::ranges::any_of(resume_next, [](std::uint64_t next) { return next > 0; }))
-      throw FatalError("file.export", "an export cannot resume");
-    return;
-  }
+  if (export_) return writers::TableExport::assign(resume_next);
   finish_background_flush();
   with_output_errors([&] {
     if (!output_) {
       const auto interval_us = std::chrono::microseconds(config_.rotate.interval).count();
-      output_.emplace(OutputOptions{.path = config_.path,
-                                    .rotate_bytes = config_.rotate.size.bytes,
-                                    .rotate_interval_us = interval_us,
-                                    .header = csv_header(config_.csv)},
-                      parts.front().cluster_id(), context_);
+      output_.emplace(
+          OutputOptions{
+              .path = config_.path, .rotate_bytes = config_.rotate.size.bytes, .rotate_interval_us = interval_us, .header = csv_.header()},
+          parts.front().cluster_id(), context_);
       flushed_ns_ = context_.monotonic_ns();
     }
     // What is answered here the host commits: it must not be in memory only.
@@ -238,7 +242,7 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
   }
 }
 
-void FileSink::encode(const Batch& batch, const Record& record, std::string& out) const {
+void FileSink::encode(const Batch& batch, const Record& record, std::string& out) {
   if (config_.format == LineFormat::kNdjson && !config_.record_envelope) {
     append_event_json(batch, record, out);
   } else if (config_.format == LineFormat::kNdjson) {
@@ -249,7 +253,7 @@ void FileSink::encode(const Batch& batch, const Record& record, std::string& out
     throw RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw and csv formats cannot write",
                       {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."});
   } else if (config_.format == LineFormat::kCsv) {
-    out.append(csv_row(config_.csv, record.payload_or_empty()));
+    csv_.append(document_.parse(record.payload_or_empty()), {}, out);
   } else {
     out.append(record.payload_or_empty());
   }
@@ -356,6 +360,7 @@ void FileSink::revoke(std::span<const Assignment> parts) {
 void FileSink::close() {
   background_flush_ = {};
   output_.reset();
+  if (export_) export_->close();
 }
 
 }  // namespace sluice::file_sink

@@ -14,8 +14,7 @@
 #include <sluice/settings/output_format.hpp>
 #include <sluice/sink.hpp>
 
-#include "csv_output.hpp"
-#include "export/table_export.hpp"
+#include "connectors/lib/writers/table_export.hpp"
 #include "output.hpp"
 
 namespace sluice::file_sink {
@@ -33,15 +32,18 @@ struct FileSinkConfig {
   Duration flush_interval{0};
   Size flush_bytes;
   RotateConfig rotate;
-  CsvConfig csv;
+  writers::CsvSettings csv;
   bool nested_payload = false;
   bool record_envelope = true;
   std::string tombstone_text;
-  ExportFormat export_format = ExportFormat::kNone;
+  writers::TableFormat export_format = writers::TableFormat::kNone;
+  Compression export_compression = Compression::kNone;
+  parquet::Codec export_codec = parquet::Codec::kSnappy;
   std::string export_columns;
 
   static void bind(Binding<FileSinkConfig>& b);
   void validate() const;
+  [[nodiscard]] writers::ExportSettings export_settings() const;
 };
 
 // Writes all its partitions into one file, in the order in which they come. Each flush makes file and positions safe together (see Output),
@@ -85,7 +87,7 @@ class FileSink final : public Sink {
   [[nodiscard]] PartitionPosition& position_of(std::string_view stream, std::string_view topic, std::uint32_t partition);
   [[nodiscard]] std::uint64_t take_over(const Assignment& part);
   // Throws RecordError, with `out` unchanged, if the record cannot be a line.
-  void encode(const Batch& batch, const Record& record, std::string& out) const;
+  void encode(const Batch& batch, const Record& record, std::string& out);
   [[nodiscard]] bool flush_due();
   void flush_output();
   // Waits for the background flush, if any, and throws its error.
@@ -97,7 +99,9 @@ class FileSink final : public Sink {
   Config config_;
   Context& context_;
   std::optional<Output> output_;
-  std::optional<TableExport> export_;  // replaces output_
+  std::optional<writers::TableExport> export_;  // replaces output_
+  writers::RowEncoder csv_{writers::TableFormat::kCsv, config_.csv};
+  JsonDocument document_;
   std::map<PartitionKey, Owned> owned_;
   std::uint64_t flushed_ns_ = 0;
   std::string next_lines_;              // encoded during the background flush

@@ -2,19 +2,18 @@
 #include "file_sink.hpp"
 
 #include "connectors/lib/parquet/codes.hpp"
+#include "connectors/lib/writers/codes.hpp"
 
 constexpr sluice::Code kFileSinkCodes[] = {
     {"file.directory", sluice::CodeKind::kRetry,
      "file_sink cannot write to the directory of `path`. Check that it exists and is writable. Under systemd, add it to ReadWritePaths= "
      "and note that PrivateTmp= hides /tmp."},
-    {"file.export", sluice::CodeKind::kGiveUp, "An export to one file has failed. Fix the cause, and run `sluice copy` again."},
     {"file.io", sluice::CodeKind::kRetry, "Reading or writing a file failed; the text names it and the reason."},
     {"file.mismatch", sluice::CodeKind::kConflict,
      "The output file does not match file_sink's position file, or belongs to another data directory. The message gives the difference."},
-    {"file.no_payload", sluice::CodeKind::kInvalidInput, "A record without payload cannot be written in this format."},
     {"file.no_space", sluice::CodeKind::kRetry,
      "The output file system is full. No records are lost; the sink resumes when space is available."},
 };
 
 SLUICE_PLUGIN("file_sink", SLUICE_SDK_VERSION, sluice::file_sink::FileSink);
-SLUICE_CODES(kFileSinkCodes, sluice::kParquetCodes);
+SLUICE_CODES(kFileSinkCodes, sluice::kParquetCodes, sluice::kWriterCodes);

@@ -4,31 +4,25 @@
 #include <deque>
 #include <map>
 
-#include <sluice/change/table_info.hpp>
-
 #include "connectors/lib/parquet/block_reader.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
+#include "row_parser.hpp"
 #include "shared_types.hpp"
-#include "sink_settings.hpp"
 
 namespace sluice::s3 {
-
-// Throws FatalError unless mode = "upsert" can apply the table's events. Those of a database may hold partial rows or bulk changes.
-void require_tap_table(const cdc::TableInfo* table);
 
 // Converts the records that share an offset to Parquet rows, before any of them is written. It keeps the column types of each topic, so
 // that a worker's partitions agree on them. Call begin, then parse and select for each record, then convert. All throw RecordError.
 class ParquetRows {
  public:
-  // Unless `mode` appends, a change event gives only its row, and one that the mode cannot apply throws FatalError.
-  ParquetRows(const parquet::WriterSettings& settings, SinkMode mode)
-      : settings_(settings), mode_(mode), converter_(settings.max_columns), block_reader_(settings.max_columns) {}
+  explicit ParquetRows(const SinkSettings& settings)
+      : settings_(settings.parquet), parser_(settings), converter_(settings_.max_columns), block_reader_(settings_.max_columns) {}
 
   [[nodiscard]] parquet::Tables& tables(const Batch::Location& topic);
 
   void begin();
-  // Returns the row, or a missing value if the record has no row. `index` counts from 0.
+  // Returns the row that RowParser finds, for any format. `index` counts from 0.
   [[nodiscard]] JsonValue parse(std::size_t index, const Record& record);
   // Marks the record for conversion.
   [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record,
@@ -51,18 +45,15 @@ class ParquetRows {
   };
 
   [[nodiscard]] parquet::SchemaPtr convert_selected(parquet::SchemaPtr schema, parquet::InferenceRules rules);
-  [[nodiscard]] JsonValue upserted_row(Slot& slot, const Record& record);
 
   const parquet::WriterSettings& settings_;
-  SinkMode mode_;
+  RowParser parser_;
   parquet::RowConverter converter_;
   parquet::BlockReader block_reader_;
   std::map<std::pair<std::string, std::string>, parquet::Tables> topics_;
-  cdc::TableInfoReader source_tables_;
   std::deque<Slot> slots_;
   std::vector<std::size_t> selected_;
   parquet::TablePtr table_;
-  bool gets_delete_events_ = false;
 };
 
 }  // namespace sluice::s3

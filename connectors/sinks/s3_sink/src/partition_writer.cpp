@@ -13,7 +13,6 @@
 #include <sluice/record_json.hpp>
 
 #include "columns_file.hpp"
-#include "compression.hpp"
 #include "connectors/lib/parquet/envelope.hpp"
 
 namespace sluice::s3 {
@@ -60,7 +59,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
       path_(settings.path_template),
       stem_(file_stem(part, context.connector_key())),
       // Query engines skip a file whose name begins with an underscore.
-      file_stem_(settings.format == SinkFormat::kParquet && stem_.starts_with('_') ? "%5F" + stem_.substr(1) : stem_),
+      file_stem_(settings.writes_tables() && stem_.starts_with('_') ? "%5F" + stem_.substr(1) : stem_),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       origin_(origin_of(part)),
       durable_next_(part.committed_next()) {
@@ -70,6 +69,9 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
     hive_path_.emplace(settings.path_template);
     tables_ = &rows.tables({part.stream(), part.topic()});
     shared_types_.emplace(settings, store, context, part, stem_);
+  } else if (settings.writes_tables()) {
+    hive_path_.emplace(settings.path_template);
+    text_rows_.emplace(settings);
   }
   if (settings.manages_tables()) table_directory_.emplace(settings, store, context, part, file_stem_);
   if (settings.mode == SinkMode::kUpsert) upserter_.emplace(settings, store, context, *table_directory_);
@@ -138,7 +140,8 @@ bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
   upload();
   if (kind == cdc::Marker::Kind::kBegin) {
     if (retry_order_) retry_order_->forget();
-    if (upserter_ ? upserter_->begin_reload(input) : table_directory_->restart(input)) shared_types_->reset(input, {});
+    const bool is_empty = upserter_ ? upserter_->begin_reload(input) : table_directory_->restart(input);
+    if (is_empty && shared_types_) shared_types_->reset(input, {});
     return false;
   }
   if (upserter_) upserter_->end_reload(input);
@@ -210,15 +213,16 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
   const bool is_parquet = settings_.format == SinkFormat::kParquet;
   const Dataset* dataset = nullptr;
   bool is_first = true;
-  if (is_parquet) rows_.begin();
+  const bool has_rows = settings_.writes_tables();
+  if (has_rows) rows_.begin();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
     const Record record = batch[first + i];
     Entry& entry = entries_[i];
     if (settings_.format == SinkFormat::kRaw && record.is_tombstone()) {
       throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
     }
-    const JsonValue payload = is_parquet ? rows_.parse(i, record) : JsonValue();
-    entry.has_row = !is_parquet || payload.exists();
+    const JsonValue payload = entry.row = has_rows ? rows_.parse(i, record) : JsonValue();
+    entry.has_row = !has_rows || payload.exists();
     entry.skipped = !entry.has_row && !ends_empty_table;
     if (entry.skipped) continue;
     set_directory(batch, record, payload, entry.target.directory);
@@ -230,11 +234,15 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
     }
     if (upserter_) set_scope(input_of(batch, record), payload, std::exchange(is_first, false));
     entry.keyed_row = payload;
+    if (has_rows && !is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
     if (is_parquet) {
-      if (!is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
       select_table(batch, record, i, payload);
       dataset = entry.dataset.get();
     }
+  }
+  if (text_rows_) encode_text_rows(batch, first);
+  for (Entry& entry : entries_) {
+    if (entry.skipped) continue;
     const auto found = object_index_.find(entry.target);
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
@@ -242,6 +250,26 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
   if (dataset == nullptr) return;
   rows_.convert(*dataset);
   report_misfits();
+}
+
+// Two files that begin and end at one offset would get the same name, so the parts of a split record need the same CSV header.
+void PartitionWriter::encode_text_rows(const Batch& batch, std::uint32_t first) {
+  const auto encode_all = [&] {
+    const Entry* previous = nullptr;
+    bool agree = true;
+    for (std::uint32_t i = 0; i < entries_.size(); ++i) {
+      Entry& entry = entries_[i];
+      if (entry.skipped) continue;
+      text_rows_->encode(batch[first + i], entry.row, entry.encoded);
+      entry.target.header = entry.encoded.header;
+      agree = agree && (previous == nullptr || previous->target.header == entry.target.header);
+      previous = &entry;
+    }
+    return agree;
+  };
+  // The second pass has the columns that later parts have added.
+  if (encode_all()) return;
+  if (!encode_all()) throw RecordError("file.export", "the parts of a split record describe different columns");
 }
 
 void PartitionWriter::prepare_upserts(const Batch& batch, std::uint32_t first, bool ends_empty_table, RetryOrder& order) {
@@ -279,10 +307,11 @@ void PartitionWriter::report_misfits() {
 
 bool PartitionWriter::has_space_for_entries() const {
   std::size_t added = 0;
-  for (const auto& [target, skipped, object, dataset, has_row, keyed_row] : entries_) {
-    if (skipped) continue;
-    if (object != nullptr) {
-      if (target.table && !object->file->accepts(target.table->schema)) return false;
+  for (const Entry& entry : entries_) {
+    const Target& target = entry.target;
+    if (entry.skipped) continue;
+    if (entry.object != nullptr) {
+      if (target.table && !entry.object->file->accepts(target.table->schema)) return false;
       continue;
     }
     // Log time only advances, so its previous directory is finished.
@@ -291,6 +320,16 @@ bool PartitionWriter::has_space_for_entries() const {
     ++added;
   }
   return added == 0 || (offset_bytes_ < kOffsetBytesMax && objects_.size() + added <= settings_.max_open_objects);
+}
+
+writers::TextFile& PartitionWriter::text_of(OpenObject& object, const Target& target) const {
+  if (object.text) return *object.text;
+  return object.text.emplace(
+      writers::TextFile::Options{.header = target.header ? std::string_view(*target.header) : "",
+                                 .row_end = settings_.separator,
+                                 .is_array = settings_.format == SinkFormat::kJson,
+                                 .compression = settings_.compression,
+                                 .expected_bytes = std::min(settings_.object_size.bytes, settings_.buffer_size.bytes)});
 }
 
 std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object) {
@@ -304,15 +343,18 @@ std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, st
     if (entries_[index].has_row) object.file->append(rows_.row(index));
     return object.file->uncompressed_bytes();
   }
-  if (settings_.format == SinkFormat::kRaw) {
-    object.body += record.payload_or_empty();
-  } else if (!settings_.record_envelope) {
-    append_event_json(batch, record, object.body);
+  writers::TextFile& text = text_of(object, entries_[index].target);
+  if (text_rows_) {
+    if (entries_[index].has_row) text.append(entries_[index].encoded.text);
+  } else if (settings_.format == SinkFormat::kRaw) {
+    text.append(record.payload_or_empty());
   } else {
-    append_record_json(batch, record, settings_.nested_payload, object.body);
+    line_.clear();
+    settings_.record_envelope ? append_record_json(batch, record, settings_.nested_payload, line_)
+                              : append_event_json(batch, record, line_);
+    text.append(line_);
   }
-  object.body += '\n';
-  return object.body.size();
+  return text.held_bytes();
 }
 
 void PartitionWriter::count_record(OpenObject& object, std::uint64_t offset, std::size_t size) {
@@ -365,7 +407,8 @@ void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t fi
 
 std::size_t PartitionWriter::buffered_bytes() const {
   std::size_t total = 0;
-  for (const auto& [target, object] : objects_) total += object.file ? object.file->memory_bytes() : object.body.size();
+  for (const auto& [target, object] : objects_)
+    total += object.file ? object.file->memory_bytes() : object.text ? object.text->held_bytes() : object.body.size();
   return total;
 }
 
@@ -383,8 +426,8 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
     object.file.reset();
   }
   if (object.avro) object.avro->end_block(object.body);
-  if (settings_.compression == Compression::kGzip) object.body = compress_gzip(object.body, context_);
-  if (settings_.compression == Compression::kZstd) object.body = compress_zstd(object.body, context_);
+  if (object.text) object.body = object.text->finish(context_.stop());
+  object.text.reset();
   object.sealed = true;
 }
 

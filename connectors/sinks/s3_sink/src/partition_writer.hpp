@@ -17,6 +17,7 @@
 #include "avro_file.hpp"
 #include "connect_value.hpp"
 #include "connectors/lib/parquet/file_writer.hpp"
+#include "connectors/lib/writers/text_file.hpp"
 #include "existing_objects.hpp"
 #include "hive_path.hpp"
 #include "key_template.hpp"
@@ -27,6 +28,7 @@
 #include "retry_order.hpp"
 #include "shared_types.hpp"
 #include "table_directory.hpp"
+#include "text_rows.hpp"
 #include "upserter.hpp"
 
 namespace sluice::s3 {
@@ -34,7 +36,7 @@ namespace sluice::s3 {
 // The name of a partition's state object, up to the hyphen before its hash.
 [[nodiscard]] std::string partition_label(std::string_view topic, std::uint32_t partition);
 
-// Turns the records of one partition into objects, each record once. There is one open object per directory and Parquet table, and they
+// Turns the records of one partition into objects, each record once. There is one open object per directory and set of columns, and they
 // are uploaded together.
 //
 // Every object is a multipart upload, announced in the partition's state object before any data is sent. Recovery aborts these uploads, so
@@ -67,12 +69,14 @@ class PartitionWriter {
   struct Target {
     std::string directory{};    // with `object_template`, the key's stem
     parquet::TablePtr table{};  // null unless the format is Parquet
+    CsvHeaderPtr header{};
 
     friend auto operator<=>(const Target&, const Target&) = default;
   };
   struct TargetHash {
     std::size_t operator()(const Target& target) const {
-      return std::hash<std::string>()(target.directory) ^ std::hash<parquet::TablePtr>()(target.table);
+      return std::hash<std::string>()(target.directory) ^ std::hash<parquet::TablePtr>()(target.table) ^
+             std::hash<CsvHeaderPtr>()(target.header);
     }
   };
   struct OpenObject {
@@ -81,6 +85,7 @@ class PartitionWriter {
     std::string body{};
     SharedTypes::File columns{};                  // has the schema once the object is sealed
     std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
+    std::optional<writers::TextFile> text{};      // the same for the formats of text
     std::string columns_body{};                   // of its columns file, until that is uploaded
     OffsetList offsets{};
     std::vector<Upserter::RowOrigin> rows{};  // in upsert mode
@@ -98,6 +103,8 @@ class PartitionWriter {
     DatasetPtr dataset{};
     bool has_row = true;    // false for the marker that ends an empty table
     JsonValue keyed_row{};  // in upsert mode, once its key is checked
+    JsonValue row{};
+    TextRows::Encoded encoded{};  // for CSV and JSON
   };
   struct NamedEntry {
     Target target{};
@@ -143,6 +150,9 @@ class PartitionWriter {
   void prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table);
   void prepare_upserts(const Batch& batch, std::uint32_t first, bool ends_empty_table, RetryOrder& order);
   void report_misfits();
+  void encode_text_rows(const Batch& batch, std::uint32_t first);
+  // Creates it for the first row.
+  [[nodiscard]] writers::TextFile& text_of(OpenObject& object, const Target& target) const;
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
@@ -175,9 +185,11 @@ class PartitionWriter {
   Context& context_;
   values::MisfitReport misfits_{context_};
   PathTemplate path_;
-  std::optional<HivePath> hive_path_;  // replaces path_ for Parquet
+  std::optional<HivePath> hive_path_;  // replaces path_ for the formats of tables
   parquet::Tables* tables_ = nullptr;  // of the partition's topic
   std::optional<SharedTypes> shared_types_;
+  std::optional<TextRows> text_rows_;
+  std::string line_;
   std::optional<TableDirectory> table_directory_;  // if the settings manage tables
   std::optional<Upserter> upserter_;
   std::optional<RetryOrder> retry_order_;

@@ -18,6 +18,7 @@ bool PartitionWriter::append_block(const BlockBatch& batch, std::uint32_t index,
   const Record first = batch.first_records()[index];
   if (!written_.empty() || !parquet::has_uniform_rows(rows.block.shape()) || !header_or_empty(first, cdc::kMarkerHeader).empty())
     return false;
+  if (text_rows_ && (!text_rows_->takes(rows.block.shape()) || !header_or_empty(first, parquet::kJsonNullsHeader).empty())) return false;
   std::uint64_t reported_durable = durable_next_;
   const auto accept_until = [&](std::uint64_t next) {
     result.accept_until(next);
@@ -52,9 +53,20 @@ bool PartitionWriter::append_block(const BlockBatch& batch, std::uint32_t index,
 std::uint32_t PartitionWriter::append_rows_after(const BlockRows& rows, std::uint32_t model) {
   OpenObject* const object = entries_.front().object;
   if (closed_ || entries_.front().skipped || object == nullptr) return 0;
+  std::uint32_t row = model + 1;
+  if (text_rows_) {
+    writers::RowEncoder* const encoder = text_rows_->encoder_for(rows.block.shape());
+    if (encoder == nullptr || row == rows.count) return 0;
+    for (std::vector<blocks::Cursor> cursors = rows.block.cursors(rows.first + row); row < rows.count && !closed_; ++row) {
+      line_.clear();
+      encoder->append(cursors, line_);
+      object->text->append(line_);
+      count_record(*object, rows.offset + row, object->text->held_bytes());
+    }
+    return row - model - 1;
+  }
   parquet::BlockReader* const reader = rows_.read_after(rows.block, rows.first + model);
   if (reader == nullptr) return 0;
-  std::uint32_t row = model + 1;
   for (; row < rows.count && !closed_; ++row) {
     const parquet::Row* const converted = reader->next();
     if (converted == nullptr) break;

@@ -133,9 +133,9 @@ void PartitionWriter::add_named(const NamedEntry& entry, std::uint64_t offset) {
       object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, kWholeRows, entry.schema->columns(), context_.stop());
     object.file->append(entry.row);
   } else {
-    object.body.append(entry.text).append(settings_.separator);
+    text_of(object, entry.target).append(entry.text);
   }
-  count_record(object, offset, object.file ? object.file->uncompressed_bytes() : object.body.size());
+  count_record(object, offset, object.file ? object.file->uncompressed_bytes() : object.text->held_bytes());
 }
 
 void PartitionWriter::append_named(const Batch& batch, std::uint32_t first, std::uint32_t end) {

@@ -4,6 +4,7 @@
 #include "connectors/lib/aws/codes.hpp"
 #include "connectors/lib/parquet/codes.hpp"
 #include "connectors/lib/s3/codes.hpp"
+#include "connectors/lib/writers/codes.hpp"
 
 constexpr sluice::Code kS3SinkCodes[] = {
     {"parquet.change_log", sluice::CodeKind::kRetry,
@@ -28,8 +29,8 @@ constexpr sluice::Code kS3SinkCodes[] = {
      "In `upsert` mode, a retried dead letter may have replaced a newer row. Check it, then run `sluice connector acknowledge`."},
     {"s3.stale_rows", sluice::CodeKind::kConflict,
      "A directory in `upsert` mode has earlier rows that repeat or lack its key. Load the table again into a new directory."},
-    {"s3.tombstone", sluice::CodeKind::kGiveUp, "s3_sink cannot write a tombstone in the raw or parquet format."},
+    {"s3.tombstone", sluice::CodeKind::kGiveUp, "s3_sink cannot write a tombstone in a format other than `ndjson`."},
 };
 
 SLUICE_PLUGIN("s3_sink", SLUICE_SDK_VERSION, sluice::s3::S3Sink);
-SLUICE_CODES(kS3SinkCodes, sluice::kS3Codes, sluice::kAwsCodes, sluice::kParquetCodes);
+SLUICE_CODES(kS3SinkCodes, sluice::kS3Codes, sluice::kAwsCodes, sluice::kParquetCodes, sluice::kWriterCodes);

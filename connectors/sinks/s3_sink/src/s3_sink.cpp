@@ -7,6 +7,7 @@
 
 #include "connectors/lib/offsets/partition_list.hpp"
 #include "file_check.hpp"
+#include "object_export.hpp"
 #include "staged_store.hpp"
 
 namespace sluice::s3 {
@@ -30,11 +31,15 @@ S3Sink::S3Sink(Config settings, Context& context)
     : settings_(std::move(settings)),
       context_(context),
       store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
-      rows_(settings_.parquet, settings_.mode) {
+      rows_(settings_) {
   if (settings_.staged) store_ = std::make_unique<StagedStore>(settings_, context, std::move(store_));
 }
 
 std::string S3Sink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
+  if (request.name == "check_export" || request.name == "finish_export") {
+    if (!settings.exports()) throw RecordError("file.export", "the connector does not have the setting `export_key`");
+    return request.name == "check_export" ? check_export(settings, context) : finish_export(settings, context, request.arguments);
+  }
   const S3Sink sink(settings, context);
   if (request.name == "check_files") return check_files(settings, *sink.store_, context.connector_key());
   if (request.name == "forget_offsets") {
@@ -49,10 +54,15 @@ std::string S3Sink::act_detached(const Config& settings, Context& context, const
 }
 
 void S3Sink::open() {
-  store_->open();
+  if (settings_.exports()) {
+    export_.emplace(export_settings(settings_));
+  } else {
+    store_->open();
+  }
 }
 
 void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
+  if (export_) return writers::TableExport::assign(resume_next);
   std::map<PartitionId, PartitionWriter> added;  // a failed call assigns nothing
   for (std::size_t i = 0; i < parts.size(); ++i) {
     resume_next[i] = added.try_emplace(id_of(parts[i]), settings_, *store_, rows_, context_, parts[i]).first->second.durable_next();
@@ -61,6 +71,7 @@ void S3Sink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> 
 }
 
 void S3Sink::write(const Batch& batch, WriteResult& result) {
+  if (export_) return export_->write(batch, result);
   limit_memory();
   PartitionWriter& writer = writers_.at(id_of(batch));
   const std::uint64_t durable_before = writer.durable_next();
@@ -76,11 +87,11 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
 bool S3Sink::takes_blocks() const {
   const std::string& path = settings_.path_template;
   const bool path_varies_by_row = path.find("{key}") != std::string::npos || path.find("{field.") != std::string::npos;
-  return settings_.format == SinkFormat::kParquet && settings_.mode != SinkMode::kUpsert && !settings_.names_objects() &&
-         !path_varies_by_row;
+  return settings_.writes_tables() && settings_.mode != SinkMode::kUpsert && !settings_.names_objects() && !path_varies_by_row;
 }
 
 void S3Sink::write_blocks(const BlockBatch& batch, BlockResult& result) {
+  if (export_) return export_->write_blocks(batch, result);
   PartitionWriter& writer = writers_.at(id_of(batch.first_records()));
   for (std::uint32_t i = 0; i < batch.size(); ++i) {
     limit_memory();
@@ -124,6 +135,10 @@ void S3Sink::flush(FlushResult& /*result*/) {
 
 void S3Sink::revoke(std::span<const Assignment> parts) {
   for (const Assignment& part : parts) writers_.erase(id_of(part));
+}
+
+void S3Sink::close() {
+  if (export_) export_->close();
 }
 
 }  // namespace sluice::s3

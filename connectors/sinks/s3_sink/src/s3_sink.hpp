@@ -7,6 +7,7 @@
 
 #include <sluice/plugin.hpp>
 
+#include "connectors/lib/writers/table_export.hpp"
 #include "partition_writer.hpp"
 
 namespace sluice::s3 {
@@ -20,10 +21,12 @@ class S3Sink final : public Sink {
                                           .own_positions = true,
                                           .parallel = true,
                                           .writes_objects = true};
-  static constexpr std::array<Action, 4> kActions{
+  static constexpr std::array<Action, 6> kActions{
       {{"check_files", "Looks for written files that are gone, for `sluice copy`", ActionKind::kDetached, false},
        {"publish_files", "Moves the staged files to their tables, for `sluice copy`", ActionKind::kDetached, true},
        {"discard_files", "Deletes the staged files, for `sluice copy`", ActionKind::kDetached, true},
+       {"check_export", "Checks the key of the setting `export_key`, for `sluice copy`", ActionKind::kDetached, false},
+       {"finish_export", "Uploads the object of the setting `export_key`, for `sluice copy`", ActionKind::kDetached, true},
        {"forget_offsets", "Deletes a stopped sink's state objects", ActionKind::kDetached, true}}};
 
   S3Sink(Config settings, Context& context);
@@ -36,6 +39,7 @@ class S3Sink final : public Sink {
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void flush(FlushResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
+  void close() override;
 
  private:
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
@@ -53,7 +57,8 @@ class S3Sink final : public Sink {
   std::unique_ptr<ObjectStore> store_;
   ParquetRows rows_;
   std::map<PartitionId, PartitionWriter> writers_;
-  std::optional<PartitionId> retrying_;  // the dead-letter partition, while it may have open objects in upsert mode
+  std::optional<writers::TableExport> export_;  // replaces writers_
+  std::optional<PartitionId> retrying_;         // the dead-letter partition, while it may have open objects in upsert mode
 };
 
 }  // namespace sluice::s3

@@ -20,7 +20,7 @@ constexpr Duration kTimeSpanMax = std::chrono::days(36'500);
 
 void bind_named_objects(Binding<SinkSettings>& b) {
   b.optional("object_template", &SinkSettings::object_template, "", {.min = 0, .max = 1000},
-             "The whole key of each object, with `{offset}`, instead of `path_template`. The settings down to `skip_tombstones` need it.");
+             "The whole key of each object, with `{offset}`, instead of `path_template`. The settings down to `avro_codec` need it.");
   b.optional("offset_digits", &SinkSettings::offset_digits, kDefaultOffsetDigits, {1, 100}, "Pad `{offset}` with zeros to this width.");
   b.optional("time_field", &SinkSettings::time_field, "", "Field with the time for `path_time = \"field\"`, such as `source.ts_ms`.");
   b.optional("timezone", &SinkSettings::timezone, "UTC", {.min = 1, .max = 100}, "Zone of the times in keys: an IANA name or an offset.");
@@ -35,7 +35,8 @@ void bind_named_objects(Binding<SinkSettings>& b) {
              "schema instead, and `forward` newer ones. Both drop the fields that it lacks. Avro always splits.");
   b.optional("separator", &SinkSettings::separator, "\n", {.min = 1, .max = 100}, "Text after each record, except in Parquet and Avro.");
   b.optional("avro_codec", &SinkSettings::avro_codec, AvroCodec::kNull, "Compression of the blocks in an Avro file.");
-  b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false, "Skip records without a value, except in the `ndjson` format.");
+  b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false,
+             "Skip records without a value. `raw`, `avro` and `parquet` need `object_template` for it, and `ndjson` ignores it.");
 }
 
 void bind_parquet(Binding<SinkSettings>& b) {
@@ -46,6 +47,15 @@ void bind_parquet(Binding<SinkSettings>& b) {
              "With `native_types`, in a new Parquet directory: a decimal without a precision has 9 fraction digits instead of 18, and "
              "MySQL's `BIGINT UNSIGNED` is an integer.");
   b.optional("infer_types", &SinkSettings::infer_types, false, kInferTypesDescription);
+}
+
+void bind_copy(Binding<SinkSettings>& b) {
+  b.optional("staged", &SinkSettings::staged, false,
+             "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
+  b.optional("export_key", &SinkSettings::export_key, "", {.min = 0, .max = 1024},
+             "Set by `sluice copy`: the action `finish_export` uploads one table to this key. Such a job cannot resume.");
+  b.optional("export_file", &SinkSettings::export_file, "", "Set by `sluice copy`: the local file that holds this table until then.");
+  b.optional("export_columns", &SinkSettings::export_columns, "", {.min = 0, .max = 16U << 20U}, writers::kExportColumnsDescription);
 }
 
 void refuse_settings(std::initializer_list<std::pair<const char*, bool>> settings, const char* text) {
@@ -72,10 +82,11 @@ void validate_named_objects(const SinkSettings& s) {
                             {"/envelope", s.envelope != Envelope::kNone},
                             {"/schema_changes", s.schema_changes != SchemaChanges::kSplit},
                             {"/separator", s.separator != "\n"},
-                            {"/skip_tombstones", s.skip_tombstones}},
+                            {"/skip_tombstones", s.skip_tombstones && !s.writes_text_tables()}},
                            "this value needs object_template");
   }
   refuse_settings({{"/path_template", s.path_template != kDefaultPathTemplate},
+                   {"/format", s.writes_text_tables()},
                    {"/mode", s.mode != SinkMode::kAppend},
                    {"/existing_files", s.existing_files != ExistingFiles::kKeep},
                    {"/parquet/columns", !s.parquet.columns.empty()},
@@ -108,21 +119,21 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
-             "`ndjson` writes one JSON object per line; `raw` writes only the payload; `parquet` writes its fields as columns; "
-             "`avro` writes container files, and needs `object_template`.");
+             "`ndjson` writes each record as a line of JSON, and `raw` only its payload. `csv`, `json` (an array), `jsonl` and `parquet` "
+             "write the payload's fields as a table's row. `avro` writes container files, and needs `object_template`.");
   b.optional("mode", &SinkSettings::mode, SinkMode::kAppend,
-             "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots. "
+             "`snapshot` writes each table of a change source as plain rows, and deletes the files of its earlier snapshots. "
              "`upsert` keeps one Parquet row for each key.");
   b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
              "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
-  b.optional("staged", &SinkSettings::staged, false,
-             "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
+  bind_copy(b);
+  b.section("csv", &SinkSettings::csv, "How to write CSV.");
   bind_parquet(b);
   b.optional("record_envelope", &SinkSettings::record_envelope, true,
              "Wrap each payload of `ndjson` in an object with the record's id, key, headers and position.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
-  b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");
+  b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each object, except in Parquet and Avro.");
   b.choices({Compression::kNone, Compression::kGzip, Compression::kZstd});
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");
   b.optional("object_records", &SinkSettings::object_records, 0, {0, INT32_MAX},
@@ -175,10 +186,15 @@ void SinkSettings::validate() const {
   if (staged && (names_objects() || mode == SinkMode::kUpsert))
     throw ConfigError("/staged", "`staged` cannot be combined with object_template or upserts");
   if (manages_tables()) (void)table_pattern(path_template);
+  if (exports() != !export_file.empty() || (exports() && (!writes_tables() || !directory.empty() || names_objects() || staged)))
+    throw ConfigError("/export_key", "one object needs export_file, a bucket and a table's format, without object_template and `staged`");
+  csv.check();
+  if (!csv.columns.empty() && format != SinkFormat::kCsv) throw ConfigError("/csv/columns", R"(these columns need format = "csv")");
   if (format != SinkFormat::kParquet) {
-    if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");
+    if (mode == SinkMode::kSnapshot && !writes_tables())
+      throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet", "csv", "json" or "jsonl")");
     if (mode == SinkMode::kUpsert) throw ConfigError("/mode", R"(mode = "upsert" needs format = "parquet")");
-    if (path_template.find("{table}") != std::string::npos)
+    if (!writes_tables() && path_template.find("{table}") != std::string::npos)
       throw ConfigError("/path_template", "unknown placeholder {table} for this format", R"(use {topic}, or set format = "parquet")");
     if (!parquet.columns.empty()) throw ConfigError("/parquet/columns", "columns need format = \"parquet\"");
     return;
@@ -194,9 +210,25 @@ std::string SinkSettings::state_directory() const {
   return as_directory(state_prefix, "/state_prefix");
 }
 
+writers::TableFormat SinkSettings::table_format() const {
+  switch (format) {
+    case SinkFormat::kCsv:
+      return writers::TableFormat::kCsv;
+    case SinkFormat::kJson:
+      return writers::TableFormat::kJson;
+    case SinkFormat::kJsonLines:
+      return writers::TableFormat::kJsonLines;
+    case SinkFormat::kParquet:
+      return writers::TableFormat::kParquet;
+    default:
+      return writers::TableFormat::kNone;
+  }
+}
+
 std::string SinkSettings::extension() const {
   if (format == SinkFormat::kParquet) return ".parquet";
   std::string text = format == SinkFormat::kNdjson ? ".ndjson" : ".txt";
+  if (writes_tables()) text = format == SinkFormat::kCsv ? ".csv" : format == SinkFormat::kJson ? ".json" : ".jsonl";
   if (compression != Compression::kNone) text += compression == Compression::kGzip ? ".gz" : ".zst";
   return text;
 }
@@ -205,7 +237,9 @@ std::string SinkSettings::content_type() const {
   if (compression != Compression::kNone) return compression == Compression::kGzip ? "application/gzip" : "application/zstd";
   if (format == SinkFormat::kAvro) return "application/avro";
   if (format == SinkFormat::kParquet) return "application/vnd.apache.parquet";
-  return format == SinkFormat::kNdjson ? "application/x-ndjson" : "text/plain";
+  if (format == SinkFormat::kCsv) return "text/csv; charset=utf-8";
+  if (format == SinkFormat::kJson) return "application/json";
+  return format == SinkFormat::kRaw ? "text/plain" : "application/x-ndjson";
 }
 
 Fields SinkSettings::state_headers() const {

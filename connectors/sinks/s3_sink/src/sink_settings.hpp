@@ -5,14 +5,20 @@
 
 #include "connectors/lib/parquet/settings.hpp"
 #include "connectors/lib/s3/client.hpp"
+#include "connectors/lib/writers/settings.hpp"
 
 namespace sluice::s3 {
 
-enum class SinkFormat : std::uint8_t { kNdjson, kRaw, kParquet, kAvro };
+enum class SinkFormat : std::uint8_t { kNdjson, kRaw, kParquet, kAvro, kCsv, kJson, kJsonLines };
 
 constexpr auto enum_names(SinkFormat) {
-  return std::to_array<EnumName<SinkFormat>>(
-      {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}, {"avro", SinkFormat::kAvro}});
+  return std::to_array<EnumName<SinkFormat>>({{"ndjson", SinkFormat::kNdjson},
+                                              {"raw", SinkFormat::kRaw},
+                                              {"parquet", SinkFormat::kParquet},
+                                              {"avro", SinkFormat::kAvro},
+                                              {"csv", SinkFormat::kCsv},
+                                              {"json", SinkFormat::kJson},
+                                              {"jsonl", SinkFormat::kJsonLines}});
 }
 
 enum class AvroCodec : std::uint8_t { kNull, kDeflate, kSnappy };
@@ -86,6 +92,10 @@ struct SinkSettings : ClientSettings {
   SinkMode mode = SinkMode::kAppend;
   ExistingFiles existing_files = ExistingFiles::kKeep;
   bool staged = false;
+  std::string export_file{};
+  std::string export_key{};
+  std::string export_columns{};
+  writers::CsvSettings csv{};
   parquet::WriterSettings parquet{};
   bool native_types = false;
   bool narrow_numbers = false;
@@ -107,6 +117,11 @@ struct SinkSettings : ClientSettings {
   // True if the sink looks at, or deletes, the files in a table's directory.
   [[nodiscard]] bool manages_tables() const { return mode != SinkMode::kAppend || existing_files != ExistingFiles::kKeep; }
   [[nodiscard]] bool names_objects() const { return !object_template.empty(); }
+  [[nodiscard]] bool exports() const { return !export_key.empty(); }
+  // kNone for a format that holds records instead of a table's rows.
+  [[nodiscard]] writers::TableFormat table_format() const;
+  [[nodiscard]] bool writes_tables() const { return table_format() != writers::TableFormat::kNone; }
+  [[nodiscard]] bool writes_text_tables() const { return writes_tables() && format != SinkFormat::kParquet; }
   [[nodiscard]] bool skips_tombstones() const { return skip_tombstones || parquet.skip_tombstones; }
   [[nodiscard]] std::string state_directory() const;
   [[nodiscard]] std::string extension() const;

@@ -81,7 +81,7 @@ std::vector<std::string> StagedStore::visible_files(const std::string& directory
   std::map<std::string, bool> stems;
   std::vector<std::string> keys = store_->list_table(directory);
   std::erase_if(keys, [&](const std::string& key) {
-    if (!key.ends_with(settings_.extension())) return true;
+    if (!is_table_file(settings_, key)) return true;
     std::string stem(stem_of_file(key));
     if (stem.starts_with("%5F")) stem.replace(0, 3, "_");
     const auto [entry, is_new] = stems.try_emplace(stem);

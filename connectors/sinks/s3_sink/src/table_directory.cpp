@@ -17,6 +17,7 @@ namespace sluice::s3 {
 namespace {
 
 constexpr std::size_t kIdentityHashChars = 16;
+constexpr std::size_t kFirstOffsetDigits = 20;
 constexpr std::string_view kRetryStream = "/dlq";  // follows the job in the origin of retried dead letters
 
 }  // namespace
@@ -25,6 +26,19 @@ std::string_view stem_of_file(std::string_view key) {
   std::string_view name = key.substr(key.rfind('/') + 1);
   for (int offsets = 0; offsets < 2; ++offsets) name = name.substr(0, name.rfind('-'));
   return name;
+}
+
+// The sink's own files in another format or compression would repeat the rows. Between the older formats, jobs may rely on sharing a
+// directory.
+bool is_table_file(const SinkSettings& settings, std::string_view key) {
+  if (key.ends_with(settings.extension())) return true;
+  const std::string_view stem = stem_of_file(key);
+  const std::string_view name = key.substr(key.rfind('/') + 1);
+  const std::string_view rest = name.substr(stem.size());
+  const bool has_own_name = stem.size() > kIdentityHashChars && stem[stem.size() - kIdentityHashChars - 1] == '-' &&
+                            rest.find_first_not_of("0123456789", 1) == kFirstOffsetDigits + 1;
+  if (!has_own_name || settings.mode == SinkMode::kUpsert) return false;
+  return settings.writes_text_tables() || rest.find(".csv") != std::string_view::npos || rest.find(".json") != std::string_view::npos;
 }
 
 std::string table_pattern(std::string_view path_template) {
@@ -68,7 +82,7 @@ std::string TableDirectory::directory_of(const NameTemplate::Input& input, JsonV
 std::vector<std::string> TableDirectory::data_files(const std::string& directory) {
   origins_.clear();
   std::vector<std::string> keys = store_.list_table(directory);
-  std::erase_if(keys, [&](const std::string& key) { return !key.ends_with(settings_.extension()); });
+  std::erase_if(keys, [&](const std::string& key) { return !is_table_file(settings_, key); });
   std::ranges::sort(keys, std::greater());  // a columns file is deleted after its data file
   return keys;
 }

@@ -13,6 +13,8 @@ namespace sluice::s3 {
 
 // A file's name is its stem and two offsets, joined by dashes.
 [[nodiscard]] std::string_view stem_of_file(std::string_view key);
+// Whether `existing_files` applies to a file in a table's directory.
+[[nodiscard]] bool is_table_file(const SinkSettings& settings, std::string_view key);
 // The start of `path_template` that names a table's directory. Throws ConfigError unless all levels below it are `name=value`.
 [[nodiscard]] std::string table_pattern(std::string_view path_template);
 

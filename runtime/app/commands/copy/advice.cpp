@@ -30,6 +30,7 @@ std::string copy_command_line(const CopyOptions& options) {
   };
   for (const std::string& table : options.tables) add("table", table);
   add("format", options.format);
+  add("compression", options.compression);
   for (const auto& [flag, is_set] : {std::pair{" --replace", options.replace},
                                      {" --append", options.append},
                                      {" --upsert", options.upsert},

@@ -67,20 +67,8 @@ Result<void> check_copy_arguments(const CopyJob& job) {
       return fail(Errc::kInvalidArgument, "--format applies only to files; leave it out for a copy between databases");
     return {};
   }
-  std::error_code ignored;
-  const std::string name = fs::path(job.destination.path).filename().string();
-  const bool is_local = job.destination.kind == AddressKind::kLocal;
-  const bool exists = is_local && fs::exists(job.destination.path, ignored);
-  if (exists ? !fs::is_directory(job.destination.path, ignored)
-             : without_data_extension(name) != name && !job.destination.shown.ends_with('/')) {
-    return fail(Errc::kInvalidArgument,
-                fmt::format("the destination {} must be a directory or prefix; each table gets a directory in it", job.destination.shown));
-  }
-  if (!is_local && job.destination.path.contains('{')) return fail(Errc::kInvalidArgument, "the destination's prefix must not contain {");
-  if (options.format == "csv")
-    return fail(Errc::kInvalidArgument, "CSV is written only to one local file or to -; name a file, or pass --format parquet");
-  if (options.format == "jsonl" && job.source.is_database())
-    return fail(Errc::kInvalidArgument, "a database's tables go to a directory only as Parquet; for JSON Lines, name a .jsonl file");
+  if (job.destination.kind == AddressKind::kS3 && job.destination.path.contains('{'))
+    return fail(Errc::kInvalidArgument, "the destination's prefix must not contain {");
   return job.source.is_database() ? Result<void>() : check_files_do_not_overlap(job);
 }
 
@@ -175,32 +163,6 @@ json::object key_field_guard(const std::string& field) {
           {"warn_missing", false},
           {"program", fmt::format("error({})", json::serialize(reason))},
           {"when", json::object{{"field", field}, {"exists", true}}}};
-}
-
-JobEnd object_sink_end(const CopyJob& job) {
-  JobEnd end{.plugin = "s3_sink", .plugin_config = job.destination.settings};
-  json::object& settings = end.plugin_config;
-  std::string prefix;
-  if (job.destination.kind == AddressKind::kLocal) {
-    settings = {{"directory", config_literal(job.destination.path)}, {"bucket", nullptr}, {"url", nullptr}};
-  } else if (!job.destination.path.empty()) {
-    prefix = job.destination.path + "/";
-  }
-  settings["format"] = job.options.format == "jsonl" ? "raw" : "parquet";
-  if (job.options.format != "jsonl") {
-    settings["native_types"] = true;
-    // A directory that has files keeps its types, so an unfinished copy of an earlier release resumes with them.
-    settings["narrow_numbers"] = true;
-    if (reads_json_lines(job)) settings["infer_types"] = true;
-    // With the sink's default, a copy at full speed needs almost 200 MiB.
-    settings["parquet"] = json::object{{"row_group_size", "8MiB"}};
-  }
-  settings["compression"] = nullptr;
-  settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
-  settings["state_prefix"] = config_literal(prefix + "_sluice");
-  settings["existing_files"] = job.options.replace ? "replace" : job.options.append ? "keep" : "fail";
-  settings["mode"] = job.source.is_database() && !job.options.follow ? "snapshot" : "append";
-  return end;
 }
 
 // Replaces each secret value with a reference to a variable, such as SLUICE_SOURCE_TLS_KEY_PASSWORD.
@@ -300,7 +262,8 @@ std::string CopyJob::key() const {
       fmt::format("{::?}", std::array{source.identity, destination.identity, options.format, fmt::format("{::?}", paths),
                                       fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
                                       fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
-  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + options.query + (options.dry_run ? "dry run" : ""))));
+  const std::string encoding = file_format.empty() ? options.compression + (options.spreadsheet ? "'" : "") : "";
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + encoding + options.query + (options.dry_run ? "dry run" : ""))));
 }
 
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
@@ -364,7 +327,7 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   if (job.destination.is_declared()) {
     SLUICE_TRY(job.request.sink, declared_sink_end(job));
   } else {
-    job.request.sink = job.destination.is_sql() ? database_sink_end(job) : object_sink_end(job);
+    job.request.sink = job.destination.is_sql() ? database_sink_end(job) : file_sink_end(job, reads_json_lines(job));
   }
   // The other copies choose their columns' types themselves, and need no edition's defaults.
   if (job.destination.is_declared() || !options.save.empty() || (job.options.follow && !options.with_schema))

@@ -7,6 +7,7 @@
 
 #include "runtime/app/commands/copy/address.hpp"
 #include "runtime/app/commands/copy/copy.hpp"
+#include "runtime/app/commands/copy/output_name.hpp"
 #include "runtime/app/commands/copy/url_sink.hpp"
 #include "runtime/app/commands/copy/work_directory.hpp"
 #include "runtime/app/commands/init/job_plan.hpp"
@@ -21,7 +22,8 @@ struct CopyJob {
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
-  std::string file_format{};  // if the destination is one file or standard output
+  OutputChoice output{};      // unless the destination is a database
+  std::string file_format{};  // if the destination is one file, one object or standard output
   bool reads_sqlite = false;  // the source is kLocal, and has no `paths`
   JobRequest request{};       // the job as --save writes it
 

@@ -2,7 +2,6 @@
 #include "runtime/app/commands/copy/export_job.hpp"
 
 #include <algorithm>
-#include <cctype>
 
 #include <fnmatch.h>
 #include <unistd.h>
@@ -10,46 +9,17 @@
 #include <fmt/format.h>
 
 #include "runtime/app/commands/copy/sqlite_address.hpp"
-#include "runtime/app/commands/copy/table_name.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
+namespace json = boost::json;
 namespace {
 
 constexpr const char* kQueryTableName = "query";
+constexpr int kExportColumnsMax = 20'000;
 
-std::string export_extension(const CopyAddress& destination) {
-  std::string extension = fs::path(destination.path).extension().string();
-  for (char& c : extension) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return extension;
-}
-
-bool names_one_file(const CopyJob& job) {
-  const CopyAddress& destination = job.destination;
-  if (job.writes_standard_output()) return true;
-  std::error_code ignored;
-  if (destination.kind != CopyAddress::Kind::kLocal || destination.shown.ends_with('/') || fs::is_directory(destination.path, ignored))
-    return false;
-  const std::string name = fs::path(destination.path).filename().string();
-  return job.options.format == "csv" || without_data_extension(name) != name || fs::exists(destination.path, ignored);
-}
-
-Result<std::string> export_format(const CopyJob& job) {
-  const std::string& given = job.options.format;
-  if (job.writes_standard_output()) return given.empty() ? "csv" : given;
-  const std::string& shown = job.destination.shown;
-  const std::string extension = export_extension(job.destination);
-  if (extension == ".gz" || extension == ".zst")
-    return fail(Errc::kInvalidArgument, fmt::format("cannot compress {}; write to - and pipe the output to gzip or zstd", shown));
-  std::string named;
-  if (extension == ".csv" || extension == ".tsv" || extension == ".psv") named = "csv";
-  if (extension == ".jsonl" || extension == ".ndjson") named = "jsonl";
-  if (extension == ".parquet") named = "parquet";
-  if (named.empty() && given.empty())
-    return fail(Errc::kInvalidArgument, fmt::format("the name {} does not end with .csv, .tsv, .jsonl or .parquet; pass --format", shown));
-  if (!named.empty() && !given.empty() && named != given)
-    return fail(Errc::kInvalidArgument, fmt::format("--format {} contradicts the name {}; it is the format that is written", given, shown));
-  return named.empty() ? given : named;
+bool matches_pattern(const std::string& pattern, const std::string& path) {
+  return fnmatch(pattern.c_str(), path.c_str(), pattern.contains("**") ? 0 : FNM_PATHNAME) == 0;
 }
 
 Result<void> check_one_file(const CopyJob& job) {
@@ -59,19 +29,29 @@ Result<void> check_one_file(const CopyJob& job) {
                 "a file is written once and whole; --follow, --append and --save need a directory as the destination");
   if (options.tables.size() > 1) return fail(Errc::kInvalidArgument, "a file holds one table; pass --table once, or copy to a directory");
   if (job.writes_standard_output()) {
-    if (job.file_format != "parquet" || isatty(STDOUT_FILENO) == 0) return {};
-    return fail(Errc::kInvalidArgument, "Parquet is not text; redirect the output, or name a file");
+    const bool is_text = job.file_format != "parquet" && (options.compression.empty() || options.compression == "none");
+    if (is_text || isatty(STDOUT_FILENO) == 0) return {};
+    return fail(Errc::kInvalidArgument, "Parquet and compressed output are not text; redirect the output, or name a file");
   }
   const std::string& output = job.destination.path;
+  const auto overlap = [&] {
+    return fail(Errc::kInvalidArgument, fmt::format("{} overlaps the source; choose another destination", job.destination.shown));
+  };
+  if (job.destination.kind == CopyAddress::Kind::kS3) {
+    const std::string& input = job.source.path;
+    if (job.source.kind != job.destination.kind || job.source.settings.at("bucket") != job.destination.settings.at("bucket")) return {};
+    if (input.empty() || output.starts_with(input + "/") || output == input || matches_pattern(input, output)) return overlap();
+    return {};
+  }
   std::error_code ignored;
   if (output.starts_with("/dev/std") || (fs::exists(output, ignored) && !fs::is_regular_file(output, ignored)))
     return fail(Errc::kInvalidArgument, fmt::format("{} is not a regular file; write to - and redirect the output", job.destination.shown));
   const auto includes_output = [&](const std::string& input) {
     return fs::equivalent(input, output, ignored) || output.starts_with(fs::weakly_canonical(input, ignored).string() + "/") ||
-           fnmatch(input.c_str(), output.c_str(), input.contains("**") ? 0 : FNM_PATHNAME) == 0;
+           matches_pattern(input, output);
   };
   if (job.source.is_spooled || std::ranges::none_of(job.paths, includes_output)) return {};
-  return fail(Errc::kInvalidArgument, fmt::format("{} overlaps the source; choose another destination", job.destination.shown));
+  return overlap();
 }
 
 Result<void> check_sqlite_export(const CopyJob& job) {
@@ -82,11 +62,28 @@ Result<void> check_sqlite_export(const CopyJob& job) {
   return fail(Errc::kInvalidArgument, "select one table or view of the SQLite database with --table, or pass --query");
 }
 
-JobEnd one_file_end(const CopyJob& job) {
-  const std::string extension = export_extension(job.destination);
-  const char* const delimiter = extension == ".tsv" ? "\t" : extension == ".psv" ? "|" : ",";
-  const boost::json::object csv{{"delimiter", delimiter}, {"escape_formulas", job.options.spreadsheet}};
-  return {.plugin = "file_sink", .plugin_config = {{"export", job.file_format}, {"csv", csv}}};
+json::object csv_settings(const CopyJob& job) {
+  return {{"delimiter", std::string(1, job.output.delimiter)}, {"escape_formulas", job.options.spreadsheet}};
+}
+
+JobEnd local_file_end(const CopyJob& job) {
+  JobEnd end{.plugin = "file_sink", .plugin_config = {{"export", job.file_format}, {"csv", csv_settings(job)}}};
+  if (!job.output.compression.empty())
+    end.plugin_config[job.file_format == "parquet" ? "export_codec" : "export_compression"] = job.output.compression;
+  return end;
+}
+
+void set_directory(const CopyJob& job, json::object& settings) {
+  std::string prefix;
+  if (job.destination.kind == CopyAddress::Kind::kLocal) {
+    settings["directory"] = config_literal(job.destination.path);
+    settings["bucket"] = settings["url"] = nullptr;
+  } else if (!job.destination.path.empty()) {
+    prefix = job.destination.path + "/";
+  }
+  settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
+  settings["state_prefix"] = config_literal(prefix + "_sluice");
+  settings["mode"] = job.source.is_database() && !job.options.follow ? "snapshot" : "append";
 }
 
 }  // namespace
@@ -99,14 +96,19 @@ Result<void> choose_export(CopyJob& job) {
   const CopyOptions& options = job.options;
   job.reads_sqlite = !job.source.is_spooled && as_sqlite_address(job.source).kind == CopyAddress::Kind::kSqlite;
   if (job.reads_sqlite) SLUICE_CHECK(check_sqlite_export(job));
-  if (names_one_file(job)) {
-    SLUICE_TRY(job.file_format, export_format(job));
+  if (!job.destination.is_database()) {
+    SLUICE_TRY(job.output, choose_output(job.destination, options));
+  } else if (!options.compression.empty()) {
+    return fail(Errc::kInvalidArgument, "--compression applies only to the files that are written; a compressed input needs no option");
+  }
+  if (job.output.is_one_file) {
+    job.file_format = job.output.format;
     SLUICE_CHECK(check_one_file(job));
     job.table = job.destination.shown;
   }
   if (job.reads_sqlite) job.paths.clear();
-  if (options.spreadsheet && job.file_format != "csv")
-    return fail(Errc::kInvalidArgument, "--spreadsheet applies only to the export of a CSV file");
+  if (options.spreadsheet && job.output.format != "csv")
+    return fail(Errc::kInvalidArgument, "--spreadsheet applies only to an export as CSV");
   if (options.query.empty()) return {};
   if (job.destination.is_database() || (!job.source.is_database() && !job.reads_sqlite))
     return fail(Errc::kInvalidArgument, "--query reads a database, and writes to a file, a directory or standard output");
@@ -115,10 +117,42 @@ Result<void> choose_export(CopyJob& job) {
   return {};
 }
 
+JobEnd file_sink_end(const CopyJob& job, bool infers_types) {
+  const OutputChoice& output = job.output;
+  if (output.is_one_file && job.destination.kind == CopyAddress::Kind::kLocal) return local_file_end(job);
+  JobEnd end{.plugin = "s3_sink", .plugin_config = job.destination.settings};
+  json::object& settings = end.plugin_config;
+  settings["format"] = output.format;
+  settings["compression"] = nullptr;
+  settings["existing_files"] = job.options.replace ? "replace" : job.options.append ? "keep" : "fail";
+  if (output.is_one_file) {
+    settings["export_key"] = config_literal(job.destination.path);
+    settings["path_template"] = "";
+  } else {
+    set_directory(job, settings);
+  }
+  if (output.format == "parquet") {
+    settings["native_types"] = true;
+    // A directory that has files keeps its types, so an unfinished copy of an earlier release resumes with them.
+    settings["narrow_numbers"] = true;
+    if (infers_types) settings["infer_types"] = true;
+    // With the sink's default, a copy at full speed needs almost 200 MiB.
+    json::object parquet{{"row_group_size", "8MiB"}};
+    if (output.is_one_file) parquet["max_columns"] = kExportColumnsMax;
+    if (!output.compression.empty()) parquet["codec"] = output.compression;
+    settings["parquet"] = std::move(parquet);
+  } else if (!output.compression.empty() && output.compression != "none") {
+    settings["compression"] = output.compression;
+  } else if (output.format == "jsonl" && !output.is_one_file && !job.source.is_database()) {
+    settings["format"] = "raw";  // as in earlier releases, whose scripts read the extension .txt
+  }
+  if (output.format == "csv") settings["csv"] = csv_settings(job);
+  return end;
+}
+
 void apply_export(CopyJob& job) {
   const CopyOptions& options = job.options;
   if (job.destination.is_database() || options.follow) return;
-  if (!job.file_format.empty()) job.request.sink = one_file_end(job);
   if (job.reads_sqlite) job.request.source = {.plugin = "sqlite_source", .plugin_config = {{"path", config_literal(job.source.path)}}};
   boost::json::object& source = job.request.source.plugin_config;
   const std::string name = options.tables.empty() ? kQueryTableName : config_literal(options.tables.front());

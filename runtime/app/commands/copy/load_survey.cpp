@@ -51,7 +51,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   plan_exact_values(survey, described, originals, job.destination.kind, plan);
   const bool has_parquet_directory = job.fills_directory_once() && value_field(job.request.sink.plugin_config, "format") == "parquet";
   plan.source["writes_parquet"] = has_parquet_directory || job.file_format == "parquet";
-  plan.source["adds_originals"] = job.fills_directory_once() && !has_parquet_directory;
+  plan.source["adds_originals"] = job.fills_directory_once() && value_field(job.request.sink.plugin_config, "format") == "raw";
   return plan;
 }
 

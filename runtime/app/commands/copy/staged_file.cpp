@@ -57,6 +57,9 @@ class StagedFile final : public Publication {
   Result<CopySummary> publish(CopyOutcome outcome) override;
 
  private:
+  // The sink uploads an object. This class places a local file.
+  [[nodiscard]] bool is_object() const { return job_.destination.kind == CopyAddress::Kind::kS3; }
+  [[nodiscard]] bool is_local_file() const { return !is_object() && !job_.writes_standard_output(); }
   [[nodiscard]] Result<void> complete(CopyOutcome& outcome);
   [[nodiscard]] Result<void> rename_into_place() const;
   [[nodiscard]] Error existing_file() const;
@@ -80,11 +83,11 @@ Error StagedFile::existing_file() const {
 
 bool StagedFile::adopt() {
   temporary_ = state_.work.path() / "export" / "partial";
-  if (!job_.writes_standard_output()) {
+  if (is_local_file()) {
     target_ = fs::weakly_canonical(job_.destination.path, unresolved_);
     temporary_ = target_.parent_path() / (".sluice-" + state_.work.path().filename().string()) / "partial";
   }
-  job_.request.sink.plugin_config["path"] = config_literal(temporary_.string());
+  job_.request.sink.plugin_config[is_object() ? "export_file" : "path"] = config_literal(temporary_.string());
   return true;
 }
 
@@ -100,6 +103,10 @@ Result<json::object> StagedFile::describe() {
 }
 
 Result<void> StagedFile::check_may_fill() {
+  if (is_object()) {
+    SLUICE_TRY(const json::value found, endpoints_.act(endpoints_.sink(), "destination", "check_export", {}));
+    return value_field(found, "exists") == true ? fail(existing_file()) : Result<void>();
+  }
   std::error_code ignored;
   if (job_.writes_standard_output() || job_.options.replace || !fs::exists(fs::symlink_status(target_, ignored))) return {};
   return fail(existing_file());
@@ -145,7 +152,7 @@ Result<void> StagedFile::complete(CopyOutcome& outcome) {
     state_.warnings.push_back(fmt::format("some values of {0} do not fit its Parquet type; the column _sluice_original_{0} has their text",
                                           std::string_view(column.as_string())));
   }
-  return job_.writes_standard_output() ? Result<void>() : rename_into_place();
+  return is_local_file() ? rename_into_place() : Result<void>();
 }
 
 Result<void> StagedFile::rename_into_place() const {

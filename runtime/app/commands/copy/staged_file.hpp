@@ -7,7 +7,7 @@
 
 namespace sluice::app {
 
-// Writes a temporary file, and then renames or prints it. It stores no attempt, so an interrupted export starts over.
+// Writes a temporary file, and then renames, prints or uploads it. It stores no attempt, so an interrupted export starts over.
 // If the rows go to standard output, everything else that the process prints goes to standard error.
 [[nodiscard]] std::unique_ptr<Publication> make_staged_file(CopyState& state);
 

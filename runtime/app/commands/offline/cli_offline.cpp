@@ -62,7 +62,8 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
 
   group = "Options for writing files";
   CLI::Option* query = option("--query", copy.query, "Export the result of this SQL query")->excludes(follow);
-  option("--compression", copy.compression, "Compress the files that are written")->check(CLI::IsMember({"none", "gzip", "zstd"}));
+  option("--compression", copy.compression, "Compress the files that are written; a name such as out.csv.gz does so too")
+      ->check(CLI::IsMember({"none", "gzip", "zstd"}));
   CLI::Option* spreadsheet =
       flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that looks like a formula");
 

@@ -1,39 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "export/table_export.hpp"
+#include "connectors/lib/writers/table_export.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <system_error>
 
 #include <sluice/blocks/batch.hpp>
 
 #include "connectors/lib/parquet/row_converter.hpp"
-#include "export/parquet_export.hpp"
+#include "connectors/lib/writers/parquet_export.hpp"
 
-namespace sluice::file_sink {
+namespace sluice::writers {
 namespace {
 
 constexpr std::size_t kExportBufferBytes = 1U << 20U;
 
-template <typename Work>
-auto with_fatal_io(Work work) {
-  try {
-    return work();
-  } catch (const std::system_error& error) {
-    throw FatalError("file.export", error.what());
-  }
-}
-
 }  // namespace
 
+void TableExport::assign(std::span<const std::uint64_t> resume_next) {
+  if (std::ranges::any_of(resume_next, [](std::uint64_t next) { return next > 0; }))
+    throw FatalError("file.export", "an export cannot resume");
+}
+
 void TableExport::start(TableSchema table, std::string_view header, std::string_view description) {
-  file_ = with_fatal_io([&] { return open_or_throw(lines_path(), O_WRONLY | O_CREAT | O_TRUNC); });
-  size_ = 0;
+  const bool is_array = settings_.format == TableFormat::kJson;
+  if (is_array || settings_.compression != Compression::kNone) (void)OutputFile(marker_path());
+  file_.emplace(rows_path());
   description_ = description;
-  encoder_.emplace(format_, csv_, std::move(table), header == cdc::kColumnsHeader ? description : "");
-  lines_ = format_ == ExportFormat::kParquet ? spool_header(header, description) : encoder_->header();
+  encoder_.emplace(settings_.format, settings_.csv, std::move(table), header == cdc::kColumnsHeader ? description : "");
+  const std::string first_line = is_parquet() ? spool_header(header, description) : encoder_->header();
+  text_.emplace(TextFile::Options{.header = first_line, .is_array = is_array, .compression = settings_.compression});
 }
 
 void TableExport::start(JsonValue columns) {
@@ -44,8 +41,8 @@ void TableExport::start(JsonValue columns) {
 }
 
 void TableExport::follow_description(const Record& record) {
-  if (!columns_.empty()) {
-    if (!encoder_) start(document_.parse(columns_));
+  if (!settings_.columns.empty()) {
+    if (!encoder_) start(document_.parse(settings_.columns));
     return;
   }
   const std::string_view header = header_or_empty(record, cdc::kColumnsHeader).empty() ? cdc::kTableSchemaHeader : cdc::kColumnsHeader;
@@ -58,7 +55,7 @@ void TableExport::follow_description(const Record& record) {
     description_ = description;
     return;
   }
-  if (described == nullptr && format_ == ExportFormat::kCsv) {
+  if (described == nullptr && settings_.format == TableFormat::kCsv) {
     for (const JsonValue field : document_.parse(record.payload_or_empty())) table.columns.push_back({.name = std::string(field.key())});
   }
   start(std::move(table), header, description);
@@ -80,57 +77,59 @@ void TableExport::append(const Record& record) {
     if (source_table_.empty() || row["op"].text() != "r") throw FatalError("file.export", "an export takes only a marked snapshot");
     row = row["after"];
   }
-  if (format_ == ExportFormat::kCsv || !description_.empty())
-    return encoder_->append(row, header_or_empty(record, parquet::kJsonNullsHeader), lines_);
-  row.append_json(lines_);
-  lines_ += '\n';
-}
-
-void TableExport::store_lines() {
-  with_fatal_io([&] { write_at(file_, lines_path(), lines_, size_); });
-  size_ += lines_.size();
-  lines_.clear();
+  const std::string_view json_nulls = header_or_empty(record, parquet::kJsonNullsHeader);
+  row_.clear();
+  encoder_->append(row, is_parquet() ? "" : json_nulls, row_);
+  if (is_parquet() && !json_nulls.empty()) text_->append(json_nulls);
+  text_->append(row_);
 }
 
 void TableExport::write(const Batch& batch, WriteResult& result) {
   for (std::uint32_t i = 0; i < batch.size(); ++i) {
     append(batch[i]);
-    if (i + 1 == batch.size()) store_lines();
+    if (i + 1 == batch.size() && text_) file_->write(text_->take_output());
     result.deliver_until(i + 1);
   }
 }
 
 void TableExport::write_blocks(const BlockBatch& batch, BlockResult& result) {
-  std::vector<blocks::Cell> cells;
   for (std::uint32_t i = 0; i < batch.size(); ++i) {
     const blocks::Template& shape = batch[i].block.shape();
     const bool has_rows = source_table_.empty() ? shape.is_plain_row() : shape.has_row_after(R"({"before":null,"after":)");
     if (!has_rows || !shape.has_constant_headers()) return;
     follow_description(batch.first_records()[i]);
-    if (!std::ranges::equal(shape.columns, encoder_->table().columns, {}, {}, &TableColumn::name)) return;
+    if (!encoder_->has_columns_of(shape)) return;
     std::vector<blocks::Cursor> cursors = batch[i].cursors();
-    cells.resize(cursors.size());
-    for (std::uint32_t row = 0; row < batch[i].count; ++row) {
-      for (std::size_t column = 0; column < cells.size(); ++column) cells[column] = cursors[column].next();
-      encoder_->append(cells, lines_);
-      if (lines_.size() >= kExportBufferBytes) store_lines();
+    for (std::uint32_t row = 1; row <= batch[i].count; ++row) {
+      row_.clear();
+      encoder_->append(cursors, row_);
+      text_->append(row_);
+      if (row == batch[i].count || text_->held_bytes() >= kExportBufferBytes) file_->write(text_->take_output());
     }
-    store_lines();
     result.deliver_until(batch[i].next_offset());
   }
 }
 
-std::string TableExport::finish(JsonValue arguments, const Context& context) {
-  if (arguments["columns"].exists()) {
-    start(arguments["columns"]);
-    store_lines();
+void TableExport::close() {
+  if (!text_) return;
+  file_->write(text_->finish({}));
+  text_.reset();
+  ::unlink(marker_path().c_str());
+}
+
+std::string TableExport::finish(std::string_view arguments, const Context& context) {
+  if (const JsonValue columns = document_.parse(arguments)["columns"]; columns.exists()) {
+    start(columns);
+    close();
   }
+  if (::access(marker_path().c_str(), F_OK) == 0)
+    throw FatalError("file.export", "the end of the file could not be written", {.hint = "Check the free space, and try again."});
   std::string inexact;
-  if (format_ == ExportFormat::kParquet) {
-    for (const std::string& name : with_fatal_io([&] { return convert_to_parquet(lines_path(), path_, context); }))
+  if (is_parquet()) {
+    for (const std::string& name : convert_to_parquet(rows_path(), settings_.path, settings_.parquet, context))
       append_json_string(name, inexact.append(inexact.empty() ? "" : ","));
   }
   return fmt::format(R"({{"inexact":[{}]}})", inexact);
 }
 
-}  // namespace sluice::file_sink
+}  // namespace sluice::writers

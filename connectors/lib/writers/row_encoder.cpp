@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "export/row_encoder.hpp"
+#include "connectors/lib/writers/row_encoder.hpp"
 
 #include <fmt/format.h>
 
@@ -12,7 +12,7 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/storage.hpp>
 
-namespace sluice::file_sink {
+namespace sluice::writers {
 namespace {
 
 // A database writes its numbers as JSON does, except for NaN and the infinities.
@@ -42,21 +42,53 @@ bool is_postgres_json(JsonValue column) {
 
 }  // namespace
 
-RowEncoder::RowEncoder(ExportFormat format, const CsvConfig& csv, TableSchema table, std::string_view database_columns)
-    : format_(format), csv_(csv), table_(std::move(table)), nested_(table_.columns.size()) {
-  for (const TableColumn& column : table_.columns) {
-    append_json_string(column.name, labels_.emplace_back());
-    labels_.back() += ':';
+RowEncoder::RowEncoder(TableFormat format, const CsvSettings& csv, TableSchema table, std::string_view database_columns)
+    : format_(format), csv_(csv), selects_fields_(format == TableFormat::kCsv && !csv.columns.empty()) {
+  if (selects_fields_) {
+    for (const std::string& name : csv.columns) add_column({.name = name});
+    return;
   }
+  table_.has_database_text = table.has_database_text;
+  for (TableColumn& column : table.columns) add_column(std::move(column));
   if (database_columns.empty()) return;
   for (const JsonValue column : document_.parse(database_columns)) {
     if (is_postgres_json(column)) verbatim_.emplace(column.key());
   }
 }
 
+void RowEncoder::add_column(TableColumn column) {
+  indexes_.emplace(column.name, table_.columns.size());
+  append_json_string(column.name, labels_.emplace_back());
+  labels_.back() += ':';
+  nested_.emplace_back();
+  table_.columns.push_back(std::move(column));
+}
+
+std::size_t RowEncoder::find_column(std::string_view name, std::size_t expected) const {
+  // csv.columns may repeat a name.
+  if (!selects_fields_ && expected < table_.columns.size() && table_.columns[expected].name == name) return expected;
+  const auto found = indexes_.find(name);
+  return found == indexes_.end() ? table_.columns.size() : found->second;
+}
+
+bool RowEncoder::extend_header(JsonValue row) {
+  if (format_ != TableFormat::kCsv || selects_fields_ || row.kind() != JsonKind::kObject) return false;
+  other_fields_.clear();
+  for (std::size_t at = 0; const JsonValue field : row) {
+    at = find_column(field.key(), at);
+    if (at++ == table_.columns.size()) other_fields_.push_back(field);
+  }
+  if (table_.columns.size() + other_fields_.size() > kCsvColumnsMax && !other_fields_.empty())
+    throw RecordError("file.export", fmt::format("with this row, the CSV file would have more than {} columns", kCsvColumnsMax));
+  for (const JsonValue field : other_fields_) {
+    if (!indexes_.contains(field.key())) add_column({.name = std::string(field.key())});
+  }
+  return !other_fields_.empty();
+}
+
 std::string RowEncoder::header() const {
   std::string line;
-  if (format_ != ExportFormat::kCsv || !csv_.header || table_.columns.empty()) return line;
+  if (format_ != TableFormat::kCsv || !csv_.header || table_.columns.empty()) return line;
   for (const TableColumn& column : table_.columns) {
     append_csv_text(column.name, /*may_be_formula=*/true, line);
     line += csv_.delimiter;
@@ -65,59 +97,104 @@ std::string RowEncoder::header() const {
   return line;
 }
 
-void RowEncoder::append(std::span<const blocks::Cell> cells, std::string& out) {
-  const bool is_csv = format_ == ExportFormat::kCsv;
-  if (!is_csv) out += '{';
-  for (std::size_t i = 0; i < cells.size(); ++i) {
-    if (i > 0) out += is_csv ? csv_.delimiter.front() : ',';
-    if (is_csv) {
-      append_csv_cell(table_.columns[i].type, cells[i], out);
-    } else {
-      append_json_cell(table_.columns[i], cells[i], out.append(labels_[i]));
-    }
-  }
-  out += is_csv ? "\n" : "}\n";
+bool RowEncoder::has_columns_of(const blocks::Template& shape) const {
+  return std::ranges::equal(shape.columns, table_.columns, {}, {}, &TableColumn::name);
 }
 
-void RowEncoder::append(JsonValue row, std::string_view json_nulls, std::string& out) {
-  if (row.kind() != JsonKind::kObject) throw RecordError("file.export", "a row must be a JSON object");
-  const std::vector<TableColumn>& columns = table_.columns;
-  cells_.assign(columns.size(), {});
-  std::size_t at = 0;
-  for (const JsonValue value : row) {
-    if (at == columns.size() || columns[at].name != value.key())
-      at = std::ranges::find(columns, value.key(), &TableColumn::name) - columns.begin();
-    if (at == columns.size())
-      throw RecordError("file.export", fmt::format("the field {:.200} is not among the columns of the first row", value.key()));
+void RowEncoder::append(std::span<blocks::Cursor> cursors, std::string& out) {
+  cells_.resize(cursors.size());
+  std::ranges::transform(cursors, cells_.begin(), &blocks::Cursor::next);
+  is_missing_.clear();
+  other_fields_.clear();
+  format_ == TableFormat::kCsv ? append_csv_row(out) : append_json_row(out);
+}
+
+void RowEncoder::read_cells(JsonValue row) {
+  cells_.assign(table_.columns.size(), {});
+  is_missing_.assign(cells_.size(), true);
+  other_fields_.clear();
+  for (std::size_t next = 0; const JsonValue value : row) {
+    const std::size_t at = find_column(value.key(), next);
+    if (at == cells_.size()) {
+      other_fields_.push_back(value);
+      continue;
+    }
+    next = at + 1;
+    is_missing_[at] = false;
     if (value.kind() >= JsonKind::kArray) {
       nested_[at].clear();
       value.append_json(nested_[at]);
       cells_[at] = {blocks::CellKind::kBare, nested_[at]};
-    } else if (!value.is_null()) {
+    } else if (value.is_null()) {
+      cells_[at] = {};
+    } else {
       cells_[at] = {value.kind() == JsonKind::kString ? blocks::CellKind::kQuoted : blocks::CellKind::kBare, value.text()};
     }
-    ++at;
   }
-  if (!json_nulls.empty() && format_ == ExportFormat::kParquet) {
-    out.append(json_nulls).push_back('\n');
-  } else if (!json_nulls.empty()) {
+}
+
+void RowEncoder::append(JsonValue row, std::string_view json_nulls, std::string& out) {
+  const bool is_csv = format_ == TableFormat::kCsv;
+  if (!is_csv && table_.columns.empty()) return row.append_json(out);
+  read_cells(row);
+  if (selects_fields_) {
+    if (std::ranges::find(is_missing_, false) == is_missing_.end()) {
+      throw RecordError("file.no_payload", "the payload has none of the fields in csv.columns",
+                        {.hint = "Check the column names. The payload must be a JSON object."});
+    }
+    if (indexes_.size() < cells_.size()) {
+      for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cells_[find_column(table_.columns[i].name, i)];
+    }
+  } else if (row.kind() != JsonKind::kObject) {
+    throw RecordError("file.export", "a row must be a JSON object");
+  } else if (is_csv && !other_fields_.empty()) {
+    throw RecordError("file.export", fmt::format("the field {:.200} is not among the columns of the first row", other_fields_[0].key()));
+  }
+  if (!json_nulls.empty()) {
     for (const JsonValue name : document_.parse(json_nulls)) set_json_null(name.text());
   }
-  append(cells_, out);
+  is_csv ? append_csv_row(out) : append_json_row(out);
 }
 
 void RowEncoder::set_json_null(std::string_view name) {
-  if (const TableColumn* const original = table_.find(values::original_column(name))) {
-    cells_[original - table_.columns.data()] = {blocks::CellKind::kQuoted, "null"};
-    if (format_ != ExportFormat::kCsv) return;
+  if (const auto original = indexes_.find(values::original_column(name)); original != indexes_.end()) {
+    cells_[original->second] = {blocks::CellKind::kQuoted, "null"};
+    if (format_ != TableFormat::kCsv) return;
   }
-  if (const TableColumn* const column = table_.find(name)) cells_[column - table_.columns.data()] = {blocks::CellKind::kBare, "null"};
+  if (const auto column = indexes_.find(name); column != indexes_.end()) cells_[column->second] = {blocks::CellKind::kBare, "null"};
+}
+
+void RowEncoder::append_csv_row(std::string& out) {
+  const std::size_t start = out.size();
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    if (i > 0) out += csv_.delimiter.front();
+    append_csv_cell(table_.columns[i].type, cells_[i], out);
+  }
+  // Readers skip an empty line. Only a whole table keeps it, because it must tell a null from empty text.
+  if (selects_fields_ && out.size() == start) out += R"("")";
+}
+
+void RowEncoder::append_json_row(std::string& out) {
+  // A database's change lacks a large value that has not changed, which must not pass for a null.
+  const bool omits_missing = table_.has_database_text && !is_missing_.empty();
+  const std::size_t start = out.append("{").size();
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    if (omits_missing && is_missing_[i]) continue;
+    if (out.size() > start) out += ',';
+    append_json_cell(table_.columns[i], cells_[i], out.append(labels_[i]));
+  }
+  for (const JsonValue field : other_fields_) {
+    if (out.size() > start) out += ',';
+    append_json_string(field.key(), out);
+    field.append_json(out.append(":"));
+  }
+  out += '}';
 }
 
 void RowEncoder::append_csv_text(std::string_view text, bool may_be_formula, std::string& out) const {
   const std::size_t start = out.size();
   append_csv_field(text, csv_.delimiter.front(), may_be_formula && csv_.escape_formulas, out);
-  if (out[start] != '"' && is_ambiguous_field(text)) out.insert(start, 1, '"').push_back('"');
+  if (!selects_fields_ && out[start] != '"' && is_ambiguous_field(text)) out.insert(start, 1, '"').push_back('"');
 }
 
 // Only a database source has this form already. The others write base64.
@@ -147,7 +224,7 @@ void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, 
       append_original_member(column, cell.text, out);
     return;
   }
-  const TypeKind kind = format_ == ExportFormat::kJsonLines ? column.type.kind : TypeKind::kString;
+  const TypeKind kind = format_ == TableFormat::kParquet ? TypeKind::kString : column.type.kind;
   if (table_.has_database_text) {
     if (kind == TypeKind::kJson) return append_document(column, cell.text, out);
     if (kind == TypeKind::kList && append_array(column.type.children.front().kind, cell.text, out)) return;
@@ -198,4 +275,4 @@ bool RowEncoder::append_array(TypeKind element, std::string_view text, std::stri
   return token == Token::kClose;
 }
 
-}  // namespace sluice::file_sink
+}  // namespace sluice::writers

@@ -10,12 +10,15 @@
 
 #include <sluice/context.hpp>
 
-namespace sluice::file_sink {
+#include "connectors/lib/parquet/settings.hpp"
 
-// The first line of a spool, from the record header that describes the table.
+namespace sluice::writers {
+
+// The first line of a spool, with its line break, from the record header that describes the table.
 [[nodiscard]] std::string spool_header(std::string_view name, std::string_view value);
 
 // Returns the columns in which a value was rounded or replaced.
-[[nodiscard]] std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const Context& context);
+[[nodiscard]] std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path,
+                                                       const parquet::WriterSettings& settings, const Context& context);
 
-}  // namespace sluice::file_sink
+}  // namespace sluice::writers

@@ -1,36 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "export/parquet_export.hpp"
+#include "connectors/lib/writers/parquet_export.hpp"
 
-#include <fcntl.h>
-
-#include <cerrno>
 #include <fstream>
-#include <system_error>
 
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/parquet/file_writer.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
-#include "posix_file.hpp"
+#include "connectors/lib/writers/output_file.hpp"
 
-namespace sluice::file_sink {
+namespace sluice::writers {
 namespace {
 
 class SpoolConverter {
  public:
-  SpoolConverter(const std::string& spool, const std::string& path, const Context& context)
-      : spool_(spool), path_(path), context_(context) {}
+  SpoolConverter(const std::string& spool, const std::string& path, const parquet::WriterSettings& settings, const Context& context)
+      : spool_(spool), path_(path), settings_(settings), context_(context) {}
 
   // Returns false if the columns have changed too late for this file. The next call then starts with all of them.
   bool write() {
     std::ifstream lines(spool_, std::ios::binary);
     std::string line;
-    if (!std::getline(lines, line)) throw std::system_error(errno, std::generic_category(), "cannot read " + spool_);
+    if (!std::getline(lines, line)) throw_export_error("read", spool_);
     if (!schema_) schema_ = described_schema(line);
-    const FileHandle file = open_or_throw(path_, O_WRONLY | O_CREAT | O_TRUNC);
+    OutputFile file(path_);
     parquet::FileWriter writer(settings_, layout_, schema_, context_.stop());
-    std::uint64_t size = 0;
     bool fits = true;
     while (std::getline(lines, line)) {
       if (line.starts_with('[')) {
@@ -42,12 +37,10 @@ class SpoolConverter {
       if (!fits) continue;
       writer.extend(schema_);
       writer.append(row_);
-      const std::string bytes = writer.take_output();
-      write_at(file, path_, bytes, size);
-      size += bytes.size();
+      file.write(writer.take_output());
     }
-    if (lines.bad()) throw std::system_error(errno, std::generic_category(), "cannot read " + spool_);
-    if (fits) write_at(file, path_, writer.finish(), size);
+    if (lines.bad()) throw_export_error("read", spool_);
+    if (fits) file.write(writer.finish());
     return fits;
   }
 
@@ -83,8 +76,8 @@ class SpoolConverter {
 
   const std::string& spool_;
   const std::string& path_;
+  const parquet::WriterSettings& settings_;
   const Context& context_;
-  const parquet::WriterSettings settings_{.row_group_size = 16 * kMiB, .max_columns = 20'000};
   parquet::FileLayout layout_;
   parquet::RowConverter converter_{settings_.max_columns};
   parquet::SchemaPtr schema_;
@@ -103,10 +96,11 @@ std::string spool_header(std::string_view name, std::string_view value) {
   return line + "}\n";
 }
 
-std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const Context& context) {
-  SpoolConverter converter(spool, path, context);
+std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const parquet::WriterSettings& settings,
+                                         const Context& context) {
+  SpoolConverter converter(spool, path, settings, context);
   while (!converter.write()) context.log(LogLevel::kInfo, "writing the file again with all its columns");
   return converter.inexact();
 }
 
-}  // namespace sluice::file_sink
+}  // namespace sluice::writers
