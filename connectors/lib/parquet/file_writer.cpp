@@ -11,6 +11,7 @@ namespace sluice::parquet {
 namespace {
 
 constexpr std::size_t kBytesPerOpenColumn = 128;
+constexpr std::size_t kDivertedBytesMin = 256U << 10;
 constexpr std::size_t kUsualFileBytes = 64U << 20;
 
 }  // namespace
@@ -20,7 +21,13 @@ int FileWriter::append_to_body(void* self, const char* bytes, std::size_t size) 
   auto& writer = *static_cast<FileWriter*>(self);
   if (writer.stop_.stop_requested()) return 1;
   try {
-    writer.body_.append(bytes, size);
+    if (writer.receiver_ && writer.body_.size() + size >= kDivertedBytesMin) {
+      writer.receiver_(writer.body_);
+      writer.receiver_({bytes, size});
+      writer.body_.clear();
+    } else {
+      writer.body_.append(bytes, size);
+    }
     return 0;
   } catch (const std::bad_alloc&) {
     return 1;
@@ -47,6 +54,13 @@ void FileWriter::extend(const SchemaPtr& schema) {
 void FileWriter::append(const Row& row) {
   group_.append(row);
   if (group_.bytes() >= settings_.row_group_size.bytes) write_group();
+}
+
+void FileWriter::divert_output(std::function<void(std::string_view)> receiver) {
+  receiver_ = std::move(receiver);
+  receiver_(body_);
+  body_.clear();
+  body_.shrink_to_fit();
 }
 
 std::size_t FileWriter::memory_bytes() const {

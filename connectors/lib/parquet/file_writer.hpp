@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <stop_token>
 #include <utility>
 
@@ -25,8 +26,11 @@ class FileWriter {
   void extend(const SchemaPtr& schema);
   void append(const Row& row);
   [[nodiscard]] std::string finish();
-  // Removes the bytes that are complete so far. finish() then returns only the rest.
-  [[nodiscard]] std::string take_output() { return std::exchange(body_, {}); }
+  // The bytes that are complete so far. After clear_output(), finish() returns only the rest.
+  [[nodiscard]] std::string_view output() const { return body_; }
+  void clear_output() { body_.clear(); }
+  // Passes those bytes and the later ones to `receiver`, which must not throw. finish() then returns only the rest.
+  void divert_output(std::function<void(std::string_view)> receiver);
 
   [[nodiscard]] const SchemaPtr& schema() const { return group_.schema(); }
   [[nodiscard]] std::size_t uncompressed_bytes() const { return encoded_input_bytes_ + group_.bytes(); }
@@ -44,6 +48,7 @@ class FileWriter {
   RowGroup group_;
   sluice_parquet_writer* writer_ = nullptr;
   std::string body_;
+  std::function<void(std::string_view)> receiver_;
   std::size_t encoded_input_bytes_ = 0;
 };
 

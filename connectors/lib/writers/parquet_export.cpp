@@ -37,7 +37,8 @@ class SpoolConverter {
       if (!fits) continue;
       writer.extend(schema_);
       writer.append(row_);
-      file.write(writer.take_output());
+      file.write(writer.output());
+      writer.clear_output();
     }
     if (lines.bad()) throw_export_error("read", spool_);
     if (fits) file.write(writer.finish());

@@ -33,6 +33,7 @@ std::string TextFile::take_output() {
     if (!compressor_) compressor_ = Compressor::make(compression_);
     compressor_->compress(text_, /*is_last=*/false, {}, out);
   }
+  taken_bytes_ += text_.size();
   text_.clear();
   return out;
 }
@@ -42,7 +43,11 @@ std::string TextFile::finish(const std::stop_token& stop) {
   if (compression_ == Compression::kNone) return std::move(text_);
   std::string out;
   out.reserve(text_.size() / 2);
-  (compressor_ ? std::move(compressor_) : Compressor::make(compression_))->compress(text_, /*is_last=*/true, stop, out);
+  if (compressor_) {
+    compressor_->compress(text_, /*is_last=*/true, {}, out);  // a stream that has begun could not start again
+  } else {
+    Compressor::make(compression_)->compress(text_, /*is_last=*/true, stop, out);
+  }
   return out;
 }
 

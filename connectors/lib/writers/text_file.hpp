@@ -25,14 +25,16 @@ class TextFile {
   void append(std::string_view row);
   // Removes the bytes that are complete so far. finish() then returns only the rest.
   [[nodiscard]] std::string take_output();
-  // The last call. It can be repeated after CancelledError, unless take_output() was used.
+  // The last call. It can be repeated after CancelledError.
   [[nodiscard]] std::string finish(const std::stop_token& stop);
 
+  [[nodiscard]] std::size_t uncompressed_bytes() const { return taken_bytes_ + text_.size(); }
   // The uncompressed bytes since the last take_output().
   [[nodiscard]] std::size_t held_bytes() const { return text_.size(); }
 
  private:
   std::string text_;
+  std::size_t taken_bytes_ = 0;
   std::string row_end_;
   bool is_in_array_;
   bool has_rows_ = false;

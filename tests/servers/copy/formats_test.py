@@ -122,6 +122,13 @@ class Formats(CopyCase):
                 self.assertEqual([text_of(file) for file in self.export(place, kind, compression, SHOP)], [text])
         self.assertEqual(self.open_uploads(), [])
 
+    def test_a_large_file_is_written_in_steps(self) -> None:
+        expected = [(int(key), v) for key, v in (line.split("|") for line in self.sql(LARGE[1]).splitlines())]
+        for kind, compression in (("json", "gzip"), ("csv", "zstd"), ("parquet", "none")):
+            with self.subTest(format=kind):
+                [file] = self.export("directory", kind, compression, SHOP, *LARGE[:2], "--table", "t")
+                self.assertTrue(rows_of(file, kind) == expected)
+
     def test_each_file_of_a_resumed_export_is_whole(self) -> None:
         for kind in ("csv", "json"):
             command = [SHOP, f"{kind}/", "--format", kind, "--compression", "gzip", "--source-option", "snapshot_rows_per_second=200",

@@ -113,6 +113,16 @@ class DirectoryStore final : public ObjectStore {
 
   Upload create_upload(const std::string& key) override { return {key, aws::sha256_hex(key)}; }
   void complete_upload(const Upload& upload, std::string_view body) override { replace(temporary(upload), root_ / upload.key, body); }
+  std::optional<DraftFile> create_draft() override { return DraftFile::create(scratch_); }
+  void complete_draft(const Upload& upload, DraftFile& draft) override {
+    const path target = root_ / upload.key;
+    {
+      const std::lock_guard lock(synced_mutex_);
+      create_directory(target.parent_path());
+    }
+    if (!draft.link(target)) throw_file_error("create", target);
+    sync_directory(target.parent_path());
+  }
   void abort_upload(const Upload& upload) override {
     if (::unlink(temporary(upload).c_str()) != 0 && errno != ENOENT) throw_file_error("remove", temporary(upload));
   }

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "draft_file.hpp"
 #include "sink_settings.hpp"
 
 namespace sluice::s3 {
@@ -27,6 +28,9 @@ class ObjectStore {
   [[nodiscard]] virtual std::optional<std::uint64_t> size_of(const std::string& key) = 0;
   [[nodiscard]] virtual Upload create_upload(const std::string& key) = 0;
   virtual void complete_upload(const Upload& upload, std::string_view body) = 0;
+  // A store that has drafts can take an object's bytes before its key is known. complete_draft() then replaces complete_upload().
+  [[nodiscard]] virtual std::optional<DraftFile> create_draft() { return std::nullopt; }
+  virtual void complete_draft(const Upload& /*upload*/, DraftFile& /*draft*/) {}
   virtual void abort_upload(const Upload& upload) = 0;
   // The keys of the files in a directory and in the `name=value` directories below it.
   [[nodiscard]] virtual std::vector<std::string> list_table(const std::string& directory) = 0;

@@ -22,6 +22,7 @@ constexpr std::size_t kKeyBytesMax = 1024;
 constexpr std::size_t kKeySuffixBytesMax = 53;    // two offsets and the extension
 constexpr std::size_t kSegmentBytesMax = 255;     // MinIO refuses a longer one only when the upload is completed
 constexpr std::size_t kOffsetBytesMax = 1 << 20;  // bounds the state object
+constexpr std::size_t kDraftStepBytes = 1 << 20;
 constexpr unsigned kEncodingThreadsMax = 4;
 
 bool has_long_segment(std::string_view directory) {
@@ -354,10 +355,19 @@ std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, st
                               : append_event_json(batch, record, line_);
     text.append(line_);
   }
-  return text.held_bytes();
+  return text.uncompressed_bytes();
+}
+
+void PartitionWriter::write_to_draft(OpenObject& object) {
+  if (!object.draft) object.draft = store_.create_draft();
+  uses_drafts_ = object.draft.has_value();
+  if (!object.draft) return;
+  if (object.text) return object.draft->append(object.text->take_output());
+  object.file->divert_output([&draft = *object.draft](std::string_view bytes) { draft.append(bytes); });
 }
 
 void PartitionWriter::count_record(OpenObject& object, std::uint64_t offset, std::size_t size) {
+  if (uses_drafts_ && (object.text ? object.text->held_bytes() : object.file->output().size()) >= kDraftStepBytes) write_to_draft(object);
   object.last = offset;
   const std::size_t before = object.offsets.bytes().size();
   object.offsets.add(offset);
@@ -428,6 +438,7 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
   if (object.avro) object.avro->end_block(object.body);
   if (object.text) object.body = object.text->finish(context_.stop());
   object.text.reset();
+  if (object.draft) object.draft->append(std::exchange(object.body, {}));
   object.sealed = true;
 }
 
@@ -500,7 +511,7 @@ void PartitionWriter::send(OpenObject& object) {
   }
   object.in_doubt = true;
   try {
-    store_.complete_upload(*object.attempt, object.body);
+    object.draft ? store_.complete_draft(*object.attempt, *object.draft) : store_.complete_upload(*object.attempt, object.body);
   } catch (const S3Error& error) {
     // A lifecycle rule removes all uploads of a long outage.
     for (auto& [target, other] : objects_) other.in_doubt = other.in_doubt || (!other.complete && error.is("NoSuchUpload"));

@@ -83,6 +83,7 @@ class PartitionWriter {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
     std::string body{};
+    std::optional<DraftFile> draft{};             // takes the place of the body, and outlives `file`
     SharedTypes::File columns{};                  // has the schema once the object is sealed
     std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
     std::optional<writers::TextFile> text{};      // the same for the formats of text
@@ -156,6 +157,7 @@ class PartitionWriter {
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
+  void write_to_draft(OpenObject& object);
   void count_record(OpenObject& object, std::uint64_t offset, std::size_t size);
   // Ends the addition of the records up to `offset`.
   void accept(std::uint64_t offset);
@@ -201,8 +203,9 @@ class PartitionWriter {
   std::uint64_t rows_added_ = 0;
   bool has_last_rows_ = false;  // the open objects have one row for each key
   bool is_change_log_ = false;
-  std::string stem_;       // identifies the partition
-  std::string file_stem_;  // the start of its file names
+  bool uses_drafts_ = settings_.staged;  // a daemon must survive a full disk, so it keeps the bytes in memory
+  std::string stem_;                     // identifies the partition
+  std::string file_stem_;                // the start of its file names
   std::string state_key_;
   std::string origin_;
   std::uint64_t durable_next_;

@@ -61,7 +61,7 @@ std::uint32_t PartitionWriter::append_rows_after(const BlockRows& rows, std::uin
       line_.clear();
       encoder->append(cursors, line_);
       object->text->append(line_);
-      count_record(*object, rows.offset + row, object->text->held_bytes());
+      count_record(*object, rows.offset + row, object->text->uncompressed_bytes());
     }
     return row - model - 1;
   }

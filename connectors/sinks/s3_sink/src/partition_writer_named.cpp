@@ -135,7 +135,7 @@ void PartitionWriter::add_named(const NamedEntry& entry, std::uint64_t offset) {
   } else {
     text_of(object, entry.target).append(entry.text);
   }
-  count_record(object, offset, object.file ? object.file->uncompressed_bytes() : object.text->held_bytes());
+  count_record(object, offset, object.file ? object.file->uncompressed_bytes() : object.text->uncompressed_bytes());
 }
 
 void PartitionWriter::append_named(const Batch& batch, std::uint32_t first, std::uint32_t end) {

@@ -29,6 +29,8 @@ class StagedStore final : public ObjectStore {
   void complete_upload(const Upload& upload, std::string_view body) override {
     store_->complete_upload({staged(upload.key), upload.id}, body);
   }
+  std::optional<DraftFile> create_draft() override { return store_->create_draft(); }
+  void complete_draft(const Upload& upload, DraftFile& draft) override { store_->complete_draft({staged(upload.key), upload.id}, draft); }
   void abort_upload(const Upload& upload) override { store_->abort_upload({staged(upload.key), upload.id}); }
   std::vector<std::string> list_table(const std::string& directory) override;
   void remove(const std::string& key) override;
