@@ -64,7 +64,8 @@ void FileWriter::divert_output(std::function<void(std::string_view)> receiver) {
 }
 
 std::size_t FileWriter::memory_bytes() const {
-  return body_.size() + (group_.bytes() * 3 / 2) + (group_.schema()->size() * kBytesPerOpenColumn);
+  return body_.size() + std::max(group_.bytes() * 3 / 2, std::min(encoded_input_bytes_, settings_.row_group_size.bytes)) +
+         (group_.schema()->size() * kBytesPerOpenColumn);
 }
 
 void FileWriter::write_group() {

@@ -117,7 +117,12 @@ void RowGroup::extend(SchemaPtr schema) {
 }
 
 void RowGroup::clear() {
-  buffers_.clear();
+  for (Buffers& buffers : buffers_) {
+    buffers.length = 0;
+    buffers.validity.clear();
+    buffers.values.resize(0);
+    buffers.offsets.clear();
+  }
   extend(SchemaPtr(schema_));
 }
 

@@ -19,6 +19,7 @@ class RowGroup {
   void extend(SchemaPtr schema);
   // The row must have been converted with schema().
   void append(const Row& row);
+  // Keeps the memory for the next rows, which would otherwise fault in each page again.
   void clear();
 
   [[nodiscard]] const SchemaPtr& schema() const { return schema_; }
