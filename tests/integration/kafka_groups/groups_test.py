@@ -127,6 +127,7 @@ class Clients(GroupTest):
             Producer({"bootstrap.servers": self.address, "transactional.id": "t", "log_level": 0}).init_transactions(60)
         self.assertEqual(raised.exception.args[0].code(), KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
         self.assertIn("does not support transactions", raised.exception.args[0].str())
+        self.daemon.wait_for_log("`t`: Sluice does not support transactions")
 
     def test_a_member_that_disconnects_during_a_rebalance_is_expelled(self):
         def join(member_id=""):

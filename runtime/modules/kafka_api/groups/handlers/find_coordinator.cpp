@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/base/logging.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/modules/kafka_api/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -27,9 +28,12 @@ FindCoordinatorResponse locate_coordinator(const Broker& broker, const Caller& c
 
 void handle_find_coordinator(GroupService service, Call<FindCoordinatorRequest> call) {
   if (call.request.key_type == kTransactionKeyType) {
+    constexpr const char* kWhy = "Sluice does not support transactions; remove transactional.id from the producer's settings";
+    // Java's producer shows only the error's code.
+    logging::Logger().warn("refused the Kafka client at {} with the transactional id `{}`: {}", call.caller->peer.host,
+                           clean_text(call.request.key, 249), kWhy);
     // Clients retry the other errors that would fit.
-    return call.respond(no_coordinator(ErrorCode::kTransactionalIdAuthorizationFailed,
-                                       "Sluice does not support transactions; remove transactional.id from the producer's settings"));
+    return call.respond(no_coordinator(ErrorCode::kTransactionalIdAuthorizationFailed, kWhy));
   }
   if (call.request.key_type != kGroupKeyType) {
     return call.respond(no_coordinator(ErrorCode::kInvalidRequest, "Sluice coordinates only consumer groups"));
