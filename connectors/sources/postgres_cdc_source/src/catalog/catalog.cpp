@@ -78,6 +78,13 @@ void warn_of_uncaptured_tables(const TableDescriber& describer, Observation& see
                   names.front())};
 }
 
+std::string all_tables_hint(std::string_view statement) {
+  return fmt::format(
+      R"(Run {} as a superuser. The owner of the captured tables can instead set `publication_autocreate_mode = "filtered"`, )"
+      "which needs CREATE on the database.",
+      statement);
+}
+
 }  // namespace
 
 Observation Catalog::observe(const CdcState& state) {
@@ -122,7 +129,12 @@ void Catalog::create_publication() {
   std::string statement = "CREATE PUBLICATION " + quote(config_.publication) + publication_options();
   if (config_.debezium.publication_mode == cdc::PublicationMode::kFiltered)
     statement += fmt::format("; COMMENT ON PUBLICATION {} IS '{} {}'", quote(config_.publication), kManagedComment, config_.slot);
-  sql_.query(statement);
+  try {
+    sql_.query(statement);
+  } catch (const SqlError& error) {
+    if (!publication_.all_tables || error.sqlstate() != "42501") throw;
+    throw_setup(fmt::format("the user may not create publication {}", config_.publication), all_tables_hint(statement));
+  }
 }
 
 Observation Catalog::describe(const CdcState& state) {
@@ -212,7 +224,9 @@ void Catalog::require_usable(const Observation& observation) {
   }
   if (!publication_.exists && !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE')").flag(0, 0)) {
     throw_setup(fmt::format("the user may not create publication {}", config_.publication),
-                fmt::format("Grant CREATE on the database, or run {} as an administrator.", publication_statement(observation)));
+                publication_.all_tables
+                    ? all_tables_hint(publication_statement(observation))
+                    : fmt::format("Grant CREATE on the database, or run {} as an administrator.", publication_statement(observation)));
   }
   const Problem* first = nullptr;
   for (const auto& [oid, table] : observation.tables) {
