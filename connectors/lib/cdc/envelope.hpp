@@ -21,11 +21,19 @@ struct SourceNumber {
   std::uint64_t value = 0;
 };
 
+// Debezium's envelope marks the last row of each table's snapshot.
+enum class LastRow : std::uint8_t {
+  kNo,
+  kOfTable,
+  kOfAllTables,  // no other table has rows to send
+};
+
 // What a source supplies for one event.
 struct Change {
   char op = 0;
   RowImages rows = {};
   bool is_snapshot = false;
+  LastRow last_row = LastRow::kNo;
   std::int64_t commit = 0;
   std::int64_t index = 0;
   std::int64_t time_us = 0;

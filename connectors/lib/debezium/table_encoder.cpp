@@ -84,6 +84,12 @@ std::string metadata_fields(const Table& table) {
       plain_fields(table.source_fields), table.connector, plain_fields(kBlock), plain_field("string", "op"), plain_fields(kTimes));
 }
 
+std::string_view snapshot_member(const cdc::Change& change) {
+  if (!change.is_snapshot) return R"(,"snapshot":"false")";
+  if (change.last_row == cdc::LastRow::kNo) return R"(,"snapshot":"true")";
+  return change.last_row == cdc::LastRow::kOfTable ? R"(,"snapshot":"last_in_data_collection")" : R"(,"snapshot":"last")";
+}
+
 void append_fine_times(std::int64_t us, std::string& out) {
   cdc::append_number(out, R"(,"ts_us":)", us);
   cdc::append_number(out, R"(,"ts_ns":)", us);
@@ -208,7 +214,7 @@ cdc::Event TableEncoder::event(const cdc::Change& change) {
   append_row(rows.before, /*is_new=*/false, out += R"({"before":)");
   append_row(rows.after, /*is_new=*/true, out += R"(,"after":)");
   cdc::append_number(out, source_start_, change.time_us / 1000);
-  out.append(change.is_snapshot ? R"(,"snapshot":"true")" : R"(,"snapshot":"false")").append(source_database_).append(change.sequence);
+  out.append(snapshot_member(change)).append(source_database_).append(change.sequence);
   append_fine_times(change.time_us, out);
   out.append(change.source).append(R"(},"transaction":null,"op":")").push_back(change.op);
   cdc::append_number(out, R"(","ts_ms":)", change.now_us / 1000);

@@ -118,6 +118,22 @@ class BesideDebezium(unittest.TestCase):
         self.assert_equal_heartbeats(prefix)
         self.assertEqual(warnings_of(self.sluice, "lists"), {})
 
+    def test_the_last_rows_of_a_snapshot_are_marked(self):
+        # Two tables end where a chunk of Sluice's ends, and the last tables are empty.
+        for make_database, count in (postgres, 10_000), (MysqlDatabase, 256):
+            rows, prefix = ", ".join(f"({n})" for n in range(count)), f"marks{count}"
+            database = make_database(f"""
+                CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE c (id int); CREATE TABLE d (id int PRIMARY KEY);
+                CREATE TABLE e (id int PRIMARY KEY); CREATE TABLE f (id int); INSERT INTO b VALUES {rows}; INSERT INTO c SELECT * FROM b;
+                INSERT INTO d VALUES (1){"; ALTER TABLE c REPLICA IDENTITY FULL; ALTER TABLE f REPLICA IDENTITY FULL" * (make_database is postgres)}""")
+            self.start(prefix, lambda database=database, prefix=prefix: config_of(database, topic_prefix=prefix) | PLAIN)
+            schema = "public" if make_database is postgres else database.name
+            for stack in self.stacks:
+                marks = [[event_of(record)["source"]["snapshot"] for record in stack.records(f"{prefix}.{schema}.{table}", size)]
+                         for table, size in (("b", count), ("c", count), ("d", 1))]
+                self.assertCountEqual([table[-1] for table in marks], ["last", "last_in_data_collection", "last_in_data_collection"])
+                self.assertEqual({mark for table in marks for mark in table[1:-1]}, {"true"})
+
     def check_nullable_defaults(self, make_database, more_columns):
         database = make_database(f"""
             CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 7, tag varchar(9) DEFAULT 'new', price decimal(5, 2) DEFAULT 1.5,

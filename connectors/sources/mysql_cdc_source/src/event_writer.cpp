@@ -107,13 +107,14 @@ cdc::Change EventWriter::change_of(Layout& table, char op, const Stamp& stamp, c
           .source = source_};
 }
 
-void EventWriter::emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+void EventWriter::emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows, cdc::LastRow last) {
   if (table.filled_revision != state_.capture->revision) {
     if (state_.table(table.name)->is_empty) state_.update(table.name, [](TableState& t) { t.is_empty = false; });
     table.filled_revision = state_.capture->revision;
   }
   const cdc::EventTable& events = described(table, stamp);
-  const cdc::Change change = change_of(table, op, stamp, rows);
+  cdc::Change change = change_of(table, op, stamp, rows);
+  change.last_row = last;
   if (op != 'r' || !emitter_.begin_block(events, change)) emitter_.row(events, change);
 }
 
@@ -151,8 +152,8 @@ Stamp EventWriter::next_stamp() {
   return last_stamp_;
 }
 
-void EventWriter::row(Layout& table, const cdc::Tuple& row) {
-  if (!emitter_.extend_block(row)) return emit(table, 'r', next_stamp(), {.after = &row});
+void EventWriter::row(Layout& table, const cdc::Tuple& row, cdc::LastRow last) {
+  if (!emitter_.extend_block(row)) return emit(table, 'r', next_stamp(), {.after = &row}, last);
   ++last_stamp_.index;
 }
 

@@ -54,7 +54,7 @@ class EventWriter {
   // These five are for use between transactions. The stamp follows every event so far, also those of earlier connections.
   [[nodiscard]] Stamp next_stamp();
   // The rows of a table are collected in blocks. Call end_rows() before any other event, and before the state covers them.
-  void row(Layout& table, const cdc::Tuple& row);
+  void row(Layout& table, const cdc::Tuple& row, cdc::LastRow last = cdc::LastRow::kNo);
   void end_rows() { emitter_.end_block(); }
   void absent_row(Layout& table, const cdc::Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
   void end_snapshot(Layout& table);
@@ -69,7 +69,7 @@ class EventWriter {
   [[nodiscard]] const cdc::EventTable& described(Layout& table, const Stamp& stamp);
   // The result is valid until the next call.
   [[nodiscard]] cdc::Change change_of(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
-  void emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  void emit(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows, cdc::LastRow last = cdc::LastRow::kNo);
 
   const CaptureParts parts_;
   State& state_;

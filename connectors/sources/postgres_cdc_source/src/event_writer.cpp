@@ -236,7 +236,7 @@ Stamp EventWriter::next_stamp() {
   return {.position = last_stamp_, .lsn = lsn, .time_us = context_.wall_us()};
 }
 
-void EventWriter::row(TableLayout& table, const Tuple& stored) {
+void EventWriter::row(TableLayout& table, const Tuple& stored, cdc::LastRow last) {
   const Tuple& row = *trimmed(table, &stored, trimmed_after_);
   if (learn_labels(table, row)) {
     end_rows();
@@ -248,7 +248,8 @@ void EventWriter::row(TableLayout& table, const Tuple& stored) {
   }
   const Stamp stamp = next_stamp();
   const cdc::EventTable& events = described(table, stamp);
-  const cdc::Change change = change_of(table, 'r', stamp, {.after = &row});
+  cdc::Change change = change_of(table, 'r', stamp, {.after = &row});
+  change.last_row = last;
   if (!emitter_.begin_block(events, change, kIndexesPerStamp)) emitter_.row(events, change);
 }
 

@@ -70,7 +70,7 @@ class EventWriter {
   [[nodiscard]] Stamp next_stamp();
   void begin_snapshot(TableLayout& table) { truncate(table, next_stamp()); }
   // The rows of a table are collected in blocks. Call end_rows() before any other event, and before the state covers them.
-  void row(TableLayout& table, const Tuple& stored);
+  void row(TableLayout& table, const Tuple& stored, cdc::LastRow last = cdc::LastRow::kNo);
   [[nodiscard]] bool prefers_typed_cells() const { return emitter_.prefers_typed_cells(); }
   void end_rows() { emitter_.end_block(); }
   void absent_row(TableLayout& table, const Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }

@@ -192,22 +192,26 @@ void Snapshots::read_chunk(Read& read) {
   const auto allowed = static_cast<std::size_t>(throttle_.limit(parts_.settings.snapshot_chunk_rows));
   const std::size_t limit = std::min({chunk_rows, allowed, read.locked ? history_[known->name].locked_rows : allowed});
   if (read.kind == Read::Kind::kKeys) read.keys = std::min(kKeysPerChunk, known->keys.size());
-  std::string select = read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit);
+  // The extra row tells whether the table ends with this chunk.
+  std::string select =
+      read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit + 1);
   if (read.locked) select += sql_->is_mariadb() ? " LOCK IN SHARE MODE NOWAIT" : " FOR SHARE NOWAIT";
   sql_->open_cursor(select);
   Row row;
   Connection::Values values = sql_->next_row();
-  for (; !values.empty() && read.chunk.bytes() < kChunkBytesMax; values = sql_->next_row()) {
+  const auto is_full = [&] { return read.keys == 0 && read.chunk.rows().size() == limit; };
+  for (; !values.empty() && !is_full() && read.chunk.bytes() < kChunkBytesMax; values = sql_->next_row()) {
     query.convert(values, row);
     read.chunk.add(row);
   }
   read.bytes_read = read.chunk.bytes();
-  const bool cut_short = !values.empty();
+  const bool has_more = !values.empty();
+  const bool cut_short = has_more && !(is_full() && sql_->next_row().empty());
   if (cut_short && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
   read.horizon = parts_.server.log_end();
   throttle_.count(std::ssize(read.chunk.rows()), parts_.context.monotonic_ns());
   if (cut_short) sql_.reset();
-  if (cdc::Tuple last; read.keys == 0 && (cut_short || read.chunk.rows().size() == limit)) {
+  if (cdc::Tuple last; has_more) {
     row.read(last);
     read.last = read.layout.key_values(last);
     chunk_rows = std::max<std::size_t>(1, kChunkBytesAim * read.chunk.rows().size() / read.chunk.bytes());
@@ -311,11 +315,13 @@ void Snapshots::send_chunk(Read& read) {
       values[read.layout.key[i]] = {.kind = cdc::Cell::Kind::kText, .text = key.at(i)};
     events_.absent_row(read.layout, values);
   }
+  const bool ends_table = read.keys == 0 && read.last.empty();
+  auto rows_left = std::ranges::count_if(read.chunk.rows(), [](const std::optional<Row>& row) { return row.has_value(); });
   for (const std::optional<Row>& row : read.chunk.rows()) {
     if (!row) continue;
     row->read(values);
     tracker_.keys().observe(read.layout, values);
-    events_.row(read.layout, values);
+    events_.row(read.layout, values, --rows_left == 0 && ends_table ? last_row_of(known->name) : cdc::LastRow::kNo);
   }
   events_.end_rows();
   state_.update(known->name, [&](TableState& t) {
@@ -326,27 +332,49 @@ void Snapshots::send_chunk(Read& read) {
 }
 
 bool Snapshots::send_block(Read& read) {
-  if (!std::exchange(read.sending, true)) begin(read);
   const TableQuery query(*sql_, *read.table, read.layout);
+  const auto read_next = [&] {
+    const Connection::Values next = sql_->next_row();
+    read.has_next = !next.empty();
+    if (read.has_next) return query.convert(next, read.next);
+    sql_->query("COMMIT");
+  };
+  if (!std::exchange(read.sending, true)) {
+    begin(read);
+    read_next();
+  }
   Row row;
   cdc::Tuple values;
   std::int64_t count = 0;
-  bool more = true;
-  for (std::size_t bytes = 0; bytes < kChunkBytesAim && count < parts_.settings.snapshot_chunk_rows; bytes += row.bytes(), ++count) {
-    const Connection::Values next = sql_->next_row();
-    more = !next.empty();
-    if (!more) break;
-    query.convert(next, row);
+  for (std::size_t bytes = 0; read.has_next && bytes < kChunkBytesAim && count < parts_.settings.snapshot_chunk_rows; ++count) {
+    std::swap(row, read.next);
+    read_next();
+    bytes += row.bytes();
     row.read(values);
     tracker_.keys().observe(read.layout, values);
-    events_.row(read.layout, values);
+    events_.row(read.layout, values, read.has_next ? cdc::LastRow::kNo : last_row_of(read.table->name));
   }
   events_.end_rows();
   state_.update(read.table->name, [&](TableState& t) { t.rows += count; });
   // The stream pauses during this read, so the next one waits instead.
   throttle_.count(count, parts_.context.monotonic_ns());
-  if (!more) sql_->query("COMMIT");
-  return more;
+  return read.has_next;
+}
+
+// An empty table has no row that could carry the mark, so it must not count as unfinished.
+cdc::LastRow Snapshots::last_row_of(const TableName& table) {
+  if (!parts_.settings.is_debezium()) return cdc::LastRow::kNo;
+  try {
+    for (const auto& [name, other] : state_.capture->tables) {
+      if (name == table || !other->in_snapshot() || (!is_readable(name) && failure(name) == nullptr)) continue;
+      if (!sql_) connect();
+      if (other->rows > 0 || !sql_->query(fmt::format("SELECT 1 FROM {} LIMIT 1", name.sql())).empty()) return cdc::LastRow::kOfTable;
+    }
+  } catch (const ConnectorError&) {
+    sql_.reset();
+    return cdc::LastRow::kOfTable;
+  }
+  return cdc::LastRow::kOfAllTables;
 }
 
 void Snapshots::finish(Read& read) {

@@ -56,6 +56,8 @@ class Snapshots {
     bool locked = false;
     bool saw_cascade = false;
     bool sending = false;  // kWhole
+    Row next = {};         // kWhole: read ahead, to tell whether a row is the last
+    bool has_next = false;
   };
   struct History {
     Outcome failure = {};
@@ -90,6 +92,8 @@ class Snapshots {
   // Returns whether the table has more rows.
   [[nodiscard]] bool send_block(Read& read);
   void finish(Read& read);
+  // The mark of the table's last row. It may use and close the connection.
+  [[nodiscard]] cdc::LastRow last_row_of(const TableName& table);
 
   const CaptureParts parts_;
   State& state_;

@@ -75,11 +75,12 @@ class ChunkQuery {
   }
 
   // The end of the range comes from the index first, so that another connection can start on the next range.
+  // A range ends before the table does only if a row follows, so that the table's last row is in its last chunk.
   std::string range(Key& last) {
     std::string condition = select_.after(chunk_.after);
-    const Rows end = sql_.query(fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", select_.key_list(),
+    const Rows end = sql_.query(fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 2", select_.key_list(),
                                             select_.from(), condition, chunk_.rows_max - 1));
-    if (end.empty()) return condition;
+    if (end.size() < 2) return condition;
     last = key_at(end, 0);
     return condition + fmt::format(" AND ({}) <= {}", select_.key_list(), select_.key_value(last));
   }
@@ -97,8 +98,7 @@ class ChunkQuery {
     Tuple tuple;
     while (const auto line = sql_.next_copy_row()) {
       if (binary && !binary->decode(*line, tuple)) continue;
-      binary ? block.add(tuple) : block.add_copy_row(*line, select_.width());
-      if (block.size() == kSampleRows) block.reserve(chunk_.rows_max, chunk_.kind == Chunk::Kind::kTable ? kBlockBytes : kRangeBytesMax);
+      // A full block ends only when another row arrives, so the last block is not empty.
       if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
         block.read(block.size() - 1, tuple);
         const std::scoped_lock lock(chunk_.mutex);
@@ -107,14 +107,17 @@ class ChunkQuery {
         chunk_.blocks.push_back(std::move(block));
         return false;
       }
+      if (chunk_.kind == Chunk::Kind::kTable && (block.bytes() >= kBlockBytes || block.size() >= chunk_.rows_max)) {
+        std::unique_lock lock(chunk_.mutex);
+        chunk_.consumed.wait(lock, stop_, [this] { return chunk_.abandoned || chunk_.blocks.size() < kQueuedBlocksMax; });
+        if (chunk_.abandoned || stop_.stop_requested()) return false;
+        chunk_.blocks.push_back(std::exchange(block, {}));
+      }
+      binary ? block.add(tuple) : block.add_copy_row(*line, select_.width());
+      if (block.size() == kSampleRows) block.reserve(chunk_.rows_max, chunk_.kind == Chunk::Kind::kTable ? kBlockBytes : kRangeBytesMax);
       if (chunk_.kind == Chunk::Kind::kKeys && block.bytes() >= kRangeBytesMax && chunk_.keys.size() > 1) {
         throw ConnectorError("postgres.snapshot", "the rows are too large to read together");
       }
-      if (chunk_.kind != Chunk::Kind::kTable || (block.bytes() < kBlockBytes && block.size() < chunk_.rows_max)) continue;
-      std::unique_lock lock(chunk_.mutex);
-      chunk_.consumed.wait(lock, stop_, [this] { return chunk_.abandoned || chunk_.blocks.size() < kQueuedBlocksMax; });
-      if (chunk_.abandoned || stop_.stop_requested()) return false;
-      chunk_.blocks.push_back(std::exchange(block, {}));
     }
     const std::scoped_lock lock(chunk_.mutex);
     chunk_.blocks.push_back(std::move(block));

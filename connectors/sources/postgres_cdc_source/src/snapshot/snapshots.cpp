@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "snapshot/table_select.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -92,7 +94,8 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
                                                                          .tracker = tracker_,
                                                                          .events = events_,
                                                                          .readers = *readers_,
-                                                                         .throttle = throttle_},
+                                                                         .throttle = throttle_,
+                                                                         .last_row = std::bind_front(&Snapshots::last_row_of, this, oid)},
                                                     std::move(definition), std::move(layout), exclusive);
   }
   if (any_work || !running_.empty()) return;
@@ -100,6 +103,26 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
   fences_.clear();
   unwritten_.clear();
   if (!any_held) idle_revision_ = state_.capture->revision;
+}
+
+// An empty table has no row that could carry the mark, so it must not count as unfinished.
+cdc::LastRow Snapshots::last_row_of(Oid table) {
+  if (!config_.is_debezium()) return cdc::LastRow::kNo;
+  for (const auto& [oid, other] : state_.capture->tables) {
+    if (oid == table || (other->step != TableState::Step::kWaiting && other->step != TableState::Step::kReading)) continue;
+    const auto definition = tracker_.definition(oid);
+    if (definition && (definition->blocked || definition->unreadable)) continue;
+    if (!definition || other->rows > 0 || may_have_rows(*definition)) return cdc::LastRow::kOfTable;
+  }
+  return cdc::LastRow::kOfAllTables;
+}
+
+bool Snapshots::may_have_rows(const TableDefinition& table) {
+  try {
+    return !sql_.query(fmt::format("SET LOCAL lock_timeout = '200ms'; SELECT FROM {} LIMIT 1", TableSelect(table).from())).empty();
+  } catch (const OutcomeError&) {
+    return true;  // the chunk's other rows are queued already, so its read must not fail
+  }
 }
 
 bool Snapshots::is_busy() const {

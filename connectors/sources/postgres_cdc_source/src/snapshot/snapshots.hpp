@@ -58,6 +58,9 @@ class Snapshots {
   [[nodiscard]] bool writers_have_ended(const TableDefinition& table, std::uint64_t stored_revision);
   void start_due(std::uint64_t stored_revision);
   void interrupt(Oid table);
+  [[nodiscard]] cdc::LastRow last_row_of(Oid table);
+  // True if the server cannot tell at once.
+  [[nodiscard]] bool may_have_rows(const TableDefinition& table);
   void queue_incomplete_row(Oid table, const pgoutput::Change& change, const TableLayout& layout);
 
   const CdcConfig& config_;

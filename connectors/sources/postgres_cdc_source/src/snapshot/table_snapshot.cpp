@@ -197,10 +197,15 @@ void TableSnapshot::send_range(const Chunk& chunk) {
   const RowBlock& block = chunk.blocks.front();
   const RecentChanges::Overlay overlay = recent_.overlay(key_);
   Tuple row;
-  for (std::size_t i = 0; i < block.size(); ++i) {
+  // The change that made a row unknown has also queued its key.
+  const auto read_current = [&](std::size_t i) {
     block.read(i, row);
-    // The change that made a row unknown has also queued its key.
-    if (overlay.update(row) == Overlaid::kCurrent) parts_.events.row(layout_, row);
+    return overlay.update(row) == Overlaid::kCurrent;
+  };
+  std::size_t end = block.size();
+  while (end > 0 && !read_current(end - 1)) --end;
+  for (std::size_t i = 0; i < end; ++i) {
+    if (read_current(i)) parts_.events.row(layout_, row, chunk.last.empty() && i + 1 == end ? parts_.last_row() : cdc::LastRow::kNo);
   }
   parts_.events.end_rows();
   parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
@@ -260,7 +265,7 @@ TableSnapshot::Progress TableSnapshot::step_keyless() {
   Tuple row;
   for (std::size_t i = 0; i < block.size(); ++i) {
     block.read(i, row);
-    parts_.events.row(layout_, row);
+    parts_.events.row(layout_, row, last && i + 1 == block.size() ? parts_.last_row() : cdc::LastRow::kNo);
   }
   parts_.events.end_rows();
   if (!pauses_stream()) parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());

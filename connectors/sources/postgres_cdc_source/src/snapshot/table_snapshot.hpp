@@ -2,6 +2,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 
 #include "connectors/lib/cdc/throttle.hpp"
@@ -24,6 +25,7 @@ class TableSnapshot {
     EventWriter& events;
     ChunkReaders& readers;
     cdc::Throttle& throttle;
+    std::function<cdc::LastRow()> last_row;  // returns the mark of the table's last row
   };
   enum class Progress : std::uint8_t { kWaiting, kSent, kFinished };
 
