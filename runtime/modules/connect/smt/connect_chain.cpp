@@ -93,7 +93,7 @@ void choose_smt_class(Settings& settings, SmtStage& stage) {
     for (const SmtClass& each : group()) {
       for (const std::string_view side : each.has_sides ? Names{"$Key", "$Value"} : Names{""}) {
         const std::string& name = known.emplace_back(fmt::format("{}{}", each.name, side));
-        if (type != name && type != package + name) continue;
+        if (type != name && type != (each.package.empty() ? package : std::string(each.package)) + name) continue;
         stage.is_for_key = side == "$Key";
         stage.apply = each.make(settings);
         return;

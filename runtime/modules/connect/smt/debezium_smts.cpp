@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Debezium's ExtractNewRecordState and ByLogicalTableRouter.
+// Debezium's ExtractNewRecordState, ExtractNewDocumentState and ByLogicalTableRouter.
 #include <fmt/format.h>
 
 #include <algorithm>
 
+#include "runtime/modules/connect/smt/mongo_document.hpp"
 #include "runtime/modules/connect/smt/smt.hpp"
 
 namespace sluice::smt {
@@ -40,38 +41,40 @@ struct EnvelopeField {
   }
 };
 
-struct ExtractNewRecordState {
+// The options that the transforms for rows and for documents share.
+struct Unwrapping {
   std::string_view deletes{};  // drop, tombstone, delete-to-tombstone or rewrite
   bool keeps_tombstones = false;
   bool use_default = true;
-  std::string_view route_field{};
   std::vector<EnvelopeField> fields{};
   std::vector<EnvelopeField> headers{};
 
-  static Smt read(Settings& settings, bool is_old_class) {
-    ExtractNewRecordState smt{.use_default = settings.use_default(),
-                              .route_field = settings.text("route.by.field"),
-                              .fields = EnvelopeField::read(settings, "add.fields"),
-                              .headers = EnvelopeField::read(settings, "add.headers")};
+  Unwrapping(Settings& settings, bool is_old_class)
+      : use_default(settings.use_default()),
+        fields(EnvelopeField::read(settings, "add.fields")),
+        headers(EnvelopeField::read(settings, "add.headers")) {
     const std::string_view old_mode = settings.choice("delete.handling.mode", {"drop", "rewrite", "none"});
     const bool drops_tombstones = settings.flag("drop.tombstones", true);
     const bool is_old = is_old_class || settings.find("delete.handling.mode") || settings.find("drop.tombstones");
     if (!settings.find("delete.tombstone.handling.mode") && is_old) {
-      smt.deletes = old_mode == "none" ? "tombstone" : old_mode;
-      smt.keeps_tombstones = !drops_tombstones;
-      return smt;
+      deletes = old_mode == "none" ? "tombstone" : old_mode;
+      keeps_tombstones = !drops_tombstones;
+      return;
     }
-    smt.deletes = settings.choice("delete.tombstone.handling.mode",
-                                  {"tombstone", "drop", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"});
-    smt.keeps_tombstones = smt.deletes == "rewrite-with-tombstone";
-    if (smt.keeps_tombstones) smt.deletes = "rewrite";
-    return smt;
+    deletes = settings.choice("delete.tombstone.handling.mode",
+                              {"tombstone", "drop", "rewrite", "rewrite-with-tombstone", "delete-to-tombstone"});
+    keeps_tombstones = deletes == "rewrite-with-tombstone";
+    if (keeps_tombstones) deletes = "rewrite";
   }
 
-  [[nodiscard]] Schema row_schema(const Datum& envelope, const Schema& row, SchemaCache& schemas) const {
-    Schema out = row.basics();
-    out.members = row.members;
-    if (deletes == "rewrite") out.members.push_back({"__deleted", schemas.add({.type = Type::kString, .optional = true})});
+  void pass_tombstone(Message& message) const {
+    for (const EnvelopeField& header : headers) {
+      if (header.field == "op") message.headers.emplace_back(header.name, "d");
+    }
+    message.is_dropped = !keeps_tombstones;
+  }
+
+  void add_field_schemas(const Datum& envelope, Schema& out, SchemaCache& schemas) const {
     for (const EnvelopeField& added : fields) {
       const Schema* const source = added.in(envelope).schema;
       if (source == nullptr) continue;
@@ -81,6 +84,26 @@ struct ExtractNewRecordState {
       field.optional = true;
       out.members.push_back({added.name, schemas.add(field)});
     }
+  }
+
+  void add_field_values(const Datum& envelope, Value& out, Arena& arena) const {
+    for (const EnvelopeField& added : fields) {
+      if (const Datum field = added.in(envelope); field.schema != nullptr) out.append(arena, added.name, field.value);
+    }
+  }
+};
+
+struct ExtractNewRecordState : Unwrapping {
+  std::string_view route_field;
+
+  ExtractNewRecordState(Settings& settings, bool is_old_class)
+      : Unwrapping(settings, is_old_class), route_field(settings.text("route.by.field")) {}
+
+  [[nodiscard]] Schema row_schema(const Datum& envelope, const Schema& row, SchemaCache& schemas) const {
+    Schema out = row.basics();
+    out.members = row.members;
+    if (deletes == "rewrite") out.members.push_back({"__deleted", schemas.add({.type = Type::kString, .optional = true})});
+    add_field_schemas(envelope, out, schemas);
     return out;
   }
 
@@ -92,13 +115,7 @@ struct ExtractNewRecordState {
   }
 
   void operator()(Datum& target, Message& message) const {
-    if (is_null(target.value)) {
-      for (const EnvelopeField& header : headers) {
-        if (header.field == "op") message.headers.emplace_back(header.name, "d");
-      }
-      message.is_dropped = !keeps_tombstones;
-      return;
-    }
+    if (is_null(target.value)) return pass_tombstone(message);
     if (!is_debezium_envelope(target)) return;
     const Datum envelope = target;
     envelope.require_fields();
@@ -116,11 +133,84 @@ struct ExtractNewRecordState {
       return;
     }
     if (deletes == "rewrite") out.append(message.arena, "__deleted", string_value(is_delete ? "true" : "false"));
-    for (const EnvelopeField& added : fields) {
-      if (const Datum field = added.in(envelope); field.schema != nullptr) out.append(message.arena, added.name, field.value);
-    }
+    add_field_values(envelope, out, message.arena);
     target = {
         message.schemas.derive(this, envelope.schema, [&] { return row_schema(envelope, *row.schema, message.schemas); }, image), out};
+  }
+};
+
+struct ExtractNewDocumentState : Unwrapping {
+  MongoDocuments documents;
+  bool adds_id;  // to a rewritten delete
+  std::string_view delimiter;
+  Smt flatten;  // empty without flatten.struct
+
+  explicit ExtractNewDocumentState(Settings& settings)
+      : Unwrapping(settings, /*is_old_class=*/false),
+        documents{.arrays_as_structs = settings.choice("array.encoding", {"array", "document"}) == "document",
+                  .has_avro_names = settings.choice("field.name.adjustment.mode", {"none", "avro"}) == "avro"},
+        adds_id(settings.flag("delete.tombstone.handling.mode.rewrite-with-id", false)),
+        delimiter(settings.text("flatten.struct.delimiter", "_")),
+        flatten(settings.flag("flatten.struct", false) ? make_flatten(delimiter) : Smt()) {}
+
+  static Value document_in(const Value& text, Arena& arena) {
+    const Value document = is_null(text) ? Value::object() : parse_extended_json(text.text(), arena);
+    if (!document.is(Kind::kObject)) throw DataError("the event's document is not a JSON object");
+    return document;
+  }
+
+  // An update's event has only the changed fields, unless the source has looked the document up.
+  [[nodiscard]] Value updated_fields(const Value& update, const Value& id, Arena& arena) const {
+    Value document = document_in(format::member(update, "updatedFields"), arena);
+    if (document.find("_id") == nullptr) document.append(arena, "_id", id);
+    if (!flatten) return document;
+    for (Field& field : document.fields()) {
+      std::string name;
+      for (const char c : field.name) name += c == '.' ? delimiter : std::string_view(&c, 1);
+      field.name = arena.copy(name);
+    }
+    document.merge_duplicates();
+    return document;
+  }
+
+  [[nodiscard]] Datum unwrapped(const Datum& envelope, const Value& id, Message& message) const {
+    Arena& arena = message.arena;
+    envelope.require_fields();
+    for (const EnvelopeField& header : headers) message.add_header(header.name, header.in(envelope));
+    const Value after = envelope.get("after", false);
+    const Value update = envelope.get("updateDescription", false);
+    const bool is_delete = is_null(after) && is_null(update);
+    message.is_dropped = is_delete && deletes == "drop";
+    if (is_delete && deletes != "rewrite") return {};
+    Value document = is_null(after) && !is_delete ? updated_fields(update, id, arena)
+                                                  : document_in(is_delete ? envelope.get("before", false) : after, arena);
+    if (deletes == "rewrite") document.set(arena, "__deleted", Value::boolean(is_delete));
+    if (deletes == "rewrite" && adds_id && document.find("_id") == nullptr) document.append(arena, "_id", id);
+    const std::string_view envelope_name = envelope.schema->name.value_or("");
+    Datum out = documents.to_struct(document, envelope_name.substr(0, envelope_name.rfind('.')), arena, message.schemas);
+    if (fields.empty()) return out;
+    const auto make_schema = [&] {
+      Schema schema = *out.schema;
+      add_field_schemas(envelope, schema, message.schemas);
+      return schema;
+    };
+    out.schema = message.schemas.derive(&fields, out.schema, make_schema, fmt::format("{}", fmt::ptr(envelope.schema)));
+    add_field_values(envelope, out.value, arena);
+    return out;
+  }
+
+  void operator()(Datum& target, Message& message) const {
+    const Datum key = message.key;
+    if (key.schema == nullptr || !key.schema->name.value_or("").ends_with(".Key")) return;
+    if (!is_null(target.value) && !is_debezium_envelope(target)) return;
+    key.require_fields();
+    const Value id = parse_extended_json(key.get("id", false).text(), message.arena);
+    Value key_document = Value::object();
+    key_document.append(message.arena, "id", id);
+    message.key = documents.to_struct(key_document, std::nullopt, message.arena, message.schemas);
+    if (is_null(target.value)) pass_tombstone(message);
+    target = is_null(target.value) ? Datum() : unwrapped(target, id, message);
+    if (flatten) flatten(target, message);
   }
 };
 
@@ -190,8 +280,11 @@ struct ByLogicalTableRouter {
 }  // namespace
 
 SmtClasses debezium_smts() {
-  return {{"ExtractNewRecordState", [](Settings& settings) { return ExtractNewRecordState::read(settings, false); }},
-          {"UnwrapFromEnvelope", [](Settings& settings) { return ExtractNewRecordState::read(settings, true); }},
+  return {{"ExtractNewRecordState", [](Settings& settings) -> Smt { return ExtractNewRecordState(settings, false); }},
+          {"UnwrapFromEnvelope", [](Settings& settings) -> Smt { return ExtractNewRecordState(settings, true); }},
+          {.name = "ExtractNewDocumentState",
+           .make = [](Settings& settings) -> Smt { return ExtractNewDocumentState(settings); },
+           .package = "io.debezium.connector.mongodb.transforms."},
           {"ByLogicalTableRouter", ByLogicalTableRouter::make},
           {"outbox.EventRouter", make_event_router},
           {"EventRouter", make_event_router}};

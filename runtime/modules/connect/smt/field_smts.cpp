@@ -304,6 +304,10 @@ struct SetSchemaMetadata {
 
 }  // namespace
 
+Smt make_flatten(std::string_view delimiter) {
+  return Flatten{delimiter};
+}
+
 SmtClasses field_smts() {
   return {{"ExtractField", make_extract_field, true},
           {"Flatten", Flatten::make, true},

@@ -33,7 +33,8 @@ using Smt = std::function<void(Datum& target, Message& message)>;
 struct SmtClass {
   std::string_view name;
   Smt (*make)(Settings&);
-  bool has_sides = false;  // the name needs $Key or $Value
+  bool has_sides = false;      // the name needs $Key or $Value
+  std::string_view package{};  // if it differs from that of its list
 };
 using SmtClasses = std::vector<SmtClass>;
 
@@ -43,6 +44,7 @@ using SmtClasses = std::vector<SmtClass>;
 [[nodiscard]] SmtClasses record_smts();
 [[nodiscard]] SmtClasses debezium_smts();
 [[nodiscard]] Smt make_event_router(Settings& settings);
+[[nodiscard]] Smt make_flatten(std::string_view delimiter);
 
 [[nodiscard]] inline bool is_debezium_envelope(const Datum& datum) {
   return datum.schema != nullptr && datum.schema->name.value_or("").ends_with(".Envelope");

@@ -146,7 +146,9 @@ class TableRowFormat {
       message.is_dropped = !open_debezium_event(row, source, is_delete);
       if (message.is_dropped) return;
     } else if (is_delete && !deletes_) {
-      throw DataError("the record has no value, and deletes are not enabled");
+      throw DataError(
+          "the record has no value, and deletes are not enabled; set delete.enabled=true, or drop deletes with "
+          "delete.tombstone.handling.mode=drop in the transform that unwraps the events");
     }
     RowFields fields = key_of(message, row);
     if (!is_delete) add_values(message, row, fields);
