@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/connect/draft.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "runtime/base/files.hpp"
@@ -31,12 +33,25 @@ std::expected<Properties, std::string> deferred_properties(const json::object& t
   return properties_from_json(wrapped);
 }
 
-json::object deferred_definition(const Properties& config, const Translation& translation) {
+json::object deferred_definition(Properties config, const Translation& translation) {
+  config.insert(translation.implied.begin(), translation.implied.end());
   json::object out;
   for (const char* key : {"key", "type", "plugin"}) out[key] = translation.definition.at(key);
   out[config::kDeferredTable] =
       json::object{{"config", deferred_properties_json(config)}, {"worker", deferred_properties_json(translation.used_worker)}};
   return out;
+}
+
+// Release 0.5 began to choose a transform's defaults by Debezium's version. An earlier definition leaves them to the transform.
+bool predates_chosen_defaults(const json::object& stored) {
+  json::object definition = stored;
+  if (const auto own = deferred_properties(config::object_at(stored, config::kDeferredTable), "config"); own && !own->empty()) {
+    Translation translation = translate(*own, {}, {}, Purpose::kKeep);
+    definition = std::move(translation.accepted() ? translation.definition : translation.incomplete);
+  }
+  const json::array* const steps = definition["transforms"].if_array();
+  return steps != nullptr &&
+         std::ranges::any_of(*steps, [](const json::value& step) { return step.is_object() && lacks_delete_mode(step.get_object()); });
 }
 
 void refuse_translation(Translation& translation, const std::string& key, std::string reason) {
@@ -50,7 +65,8 @@ void refuse_translation(Translation& translation, const std::string& key, std::s
 Draft draft_definition(const Properties& config, const DraftOptions& options) {
   const config::Environment environment = config::process_environment();
   config::ReferenceReader references{environment, options.allowed};
-  Draft draft{.translation = translate(config, options.worker, std::ref(references))};
+  const Purpose purpose = predates_chosen_defaults(options.replaced) ? Purpose::kKeep : Purpose::kStore;
+  Draft draft{.translation = translate(config, options.worker, std::ref(references), purpose)};
   draft.lacks_access = references.has_failed;
   Translation& translation = draft.translation;
   // The REST API derives the key from the name as it was submitted.

@@ -13,6 +13,7 @@ struct DraftOptions {
   const Properties& worker;
   const config::AllowList* allowed = nullptr;  // null for a connector file
   std::string node{};                          // where the connector is pinned so far
+  boost::json::object replaced{};              // the values of the connector's earlier definition, if it has one
 };
 
 struct Draft {

@@ -55,7 +55,10 @@ Result<connect::Draft> draft_connect_file(const ImportConnectOptions& options, c
   if (!options.name.empty()) input.config["name"] = options.name;
   if (!input.config.contains("name")) return fail(sluice::Errc::kInvalidArgument, "the configuration has no name; give one with --name");
   input.config["name"] = std::string(connect::trimmed(input.config["name"]));
-  connect::Draft draft = connect::draft_definition(input.config, {.daemon = daemon, .worker = worker});
+  const auto earlier = files::read(daemon.connectors_dir / (connect::connector_key(input.config["name"]) + ".toml"));
+  const auto replaced = definitions::parse_document(boost::json::value(earlier.value_or("")));
+  connect::Draft draft = connect::draft_definition(
+      input.config, {.daemon = daemon, .worker = worker, .replaced = replaced ? replaced->values : boost::json::object()});
   if (!input.is_running) draft.document.values["enabled"] = false;
   return draft;
 }

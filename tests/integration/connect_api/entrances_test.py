@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """The import and the REST API make the same definition of a configuration, also with values from config providers."""
 import json
+import re
 import tomllib
 import unittest
+from pathlib import Path
 
 from tests.support.command_line import BUILD, main
 from tests.support.connect_api import CONNECT_API, STRING_CONVERTER, call, file_sink, file_source, request
@@ -96,6 +98,18 @@ class Entrances(unittest.TestCase):
         (self.files / "topics").unlink()
         self.assertIn("cannot be resolved", self.daemon.output("reload"))
         self.assertIn("cannot be resolved", call(self.daemon, "GET /connectors/posted/status")["connector"]["trace"])
+
+    def test_a_definition_without_a_delete_mode_keeps_its_transforms_default(self):
+        unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+        for name, url in ("plain", "jdbc:mysql://127.0.0.1:1/shop"), ("deferred", self.provided("url", "jdbc:mysql://127.0.0.1:1/shop")):
+            with self.subTest(name):
+                body = json.dumps({"name": name, "config": JDBC | unwrap | {"connection.url": url}})
+                file = Path(self.daemon.run_json("import", "connect", "-", stdin=body)["file"])
+                self.assertIn("up to date", self.daemon.command("import", "connect", "-", stdin=body))
+                released, count = re.subn(r'"[\w.]*delete\.tombstone\.handling\.mode" = "drop"(, |\n)', "", file.read_text())
+                self.assertEqual(count, 1, released)
+                file.write_text(released)
+                self.assertIn("up to date", self.daemon.command("import", "connect", "-", stdin=body))
 
     def test_a_source_has_no_offset_from_a_formerly_provided_topic(self):
         (self.files / "in").write_text("a\n")

@@ -14,6 +14,8 @@ sluice_python_test(Connect.s3 s3_test.py PYTHON ${CMAKE_SOURCE_DIR}/tests/server
 sluice_connect_test(debezium WRAPPER unshare --net)
 sluice_connect_test(mongodb)
 sluice_connect_test(mongodb_source)
+sluice_connect_test(mongodb_unwrap)
+sluice_connect_test(versions)
 sluice_connect_test(avro)
 sluice_connect_test(rest)
 sluice_connect_test(databases)

@@ -15,4 +15,5 @@ fi
 "$here/../kafka/fetch-jars.sh" "$here/avro-pom.xml" "$target-avro" # also named in avro_test.py
 "$here/../kafka/fetch-jars.sh" "$here/jdbc-pom.xml" "$target-jdbc/debezium" # also named in rig.py
 "$here/../kafka/fetch-jars.sh" "$here/mongodb-pom.xml" "$target-mongodb" # also named in rig.py
+"$here/../kafka/fetch-jars.sh" "$here/mongodb-3.1-pom.xml" "$target-mongodb-3.1" # also named in rig.py
 echo "The connectors for Kafka Connect are in $target"

@@ -9,7 +9,7 @@ from datetime import datetime
 import bson
 from bson.raw_bson import RawBSONDocument
 
-from tests.servers.connect.rig import DEBEZIUM_MONGODB, JSON, STRING, Connect, Sluice
+from tests.servers.connect.rig import DEBEZIUM_MONGODB, JSON, PLUGINS, STRING, Connect, Sluice
 from tests.servers.mongodb.replica_set import running
 from tests.support.command_line import BUILD, main
 from tests.support.waiting import wait_for
@@ -47,12 +47,14 @@ def comparable(record):
 class Comparison(unittest.TestCase):
     maxDiff = None
     more_jars = ()  # the two connectors need different versions of the driver
+    plugins = PLUGINS
+    comparable = staticmethod(comparable)
 
     @classmethod
     def setUpClass(cls):
         cls.server = cls.enterClassContext(running())
         cls.client = cls.enterClassContext(cls.server.client())
-        cls.stacks = [cls.enterClassContext(stack) for stack in (Connect(more_jars=cls.more_jars), Sluice(BUILD))]
+        cls.stacks = [cls.enterClassContext(stack) for stack in (Connect(more_jars=cls.more_jars, plugins=cls.plugins), Sluice(BUILD))]
 
     def setUp(self):
         self.name = self.id().rsplit(".test_", 1)[1][:40]
@@ -85,14 +87,15 @@ class Comparison(unittest.TestCase):
             self.db.a.delete_one({"_id": 15}, session=session)
         self.db.a.insert_one({"_id": END})
 
-    def compare(self, last_topic, marker=END):
+    def compare(self, *last_topics, marker=END):
         found = []
         for stack in self.stacks:
-            wait_for(lambda stack=stack: any(marker.encode() in (record.value or b"") for record in stack.read(last_topic)), marker, seconds=300,
-                     interval=0.5)
+            for topic in last_topics:
+                wait_for(lambda stack=stack, topic=topic: any(marker.encode() in (record.value or b"") for record in stack.read(topic)), marker,
+                         seconds=300, interval=0.5)
             # Debezium goes on writing watermarks to the signal collection.
             names = [topic for topic in stack.topics() if self.name in topic and not topic.endswith(".signals")]
-            topics = {topic: list(map(comparable, stack.read(topic))) for topic in names}
+            topics = {topic: list(map(self.comparable, stack.read(topic))) for topic in names}
             found.append({topic: records for topic, records in topics.items() if records})
         self.assert_same(*found)
 
@@ -128,7 +131,7 @@ class MongoSource(Comparison):
         self.fill()
         self.start({"database": self.name, "startup.mode": "copy_existing", "change.stream.full.document": "updateLookup",
                     "change.stream.full.document.before.change": "whenAvailable", "key.converter": STRING, "value.converter": STRING})
-        self.compare(f"{self.name}.a", "doubles")
+        self.compare(f"{self.name}.a", marker="doubles")
         self.db.b.insert_one({})
         self.db.b.rename("c")
         self.db.c.drop()
@@ -171,7 +174,7 @@ class Debezium(Comparison):
         self.db.create_collection("empty")
         self.start_debezium({"collection.include.list": f"{self.name}.(a|empty)", "capture.mode": "change_streams_update_full_with_pre_image",
                              "heartbeat.interval.ms": 100})
-        self.compare(f"raw.mongo.{self.name}.a", "doubles")
+        self.compare(f"raw.mongo.{self.name}.a", marker="doubles")
         self.db.other.insert_one({})
         self.change()
         self.compare(f"raw.mongo.{self.name}.a")
@@ -194,7 +197,7 @@ class Debezium(Comparison):
         self.db.a.insert_one({"_id": END})
         self.start_debezium({"signal.data.collection": f"{self.name}.signals", "collection.include.list": f"{self.name}.a"} | PLAIN)
         self.db.signals.insert_one({"type": "execute-snapshot", "data": {"data-collections": [f"{self.name}.a"], "type": "incremental"}})
-        self.compare(f"raw.mongo.{self.name}.a", "incremental")
+        self.compare(f"raw.mongo.{self.name}.a", marker="incremental")
 
 
 class Positions(unittest.TestCase):

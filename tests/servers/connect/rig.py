@@ -24,6 +24,7 @@ from tests.support.waiting import wait_for
 PLUGINS = JARS.with_name("connect-plugins")
 JDBC_SINK = JARS.with_name("connect-plugins-jdbc")  # for plugin.path, because it has another version of Debezium
 DEBEZIUM_MONGODB = JARS.with_name("connect-plugins-mongodb")  # for more_jars, because it has a third version
+DEBEZIUM_3_1_MONGODB = JARS.with_name("connect-plugins-mongodb-3.1")  # replaces PLUGINS, whose services it cannot load
 JSON = "org.apache.kafka.connect.json.JsonConverter"
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 CONVERTERS = {"key.converter": JSON, "value.converter": JSON}
@@ -161,9 +162,11 @@ class Stack:
 class WorkerProcess(Server):
     jvm_options: Sequence[str] = (*QUICK_START, "-Xmx512m")
 
-    def __init__(self, directory: Path, more_jars: Sequence[Path]) -> None:
+    def __init__(self, directory: Path, more_jars: Sequence[Path], plugins: Path = PLUGINS) -> None:
         super().__init__(directory)
-        self.folders = (*more_jars, Path(f"{JARS}-tools"), PLUGINS)
+        self.folders = (*more_jars, Path(f"{JARS}-tools"), plugins)
+        if plugins != PLUGINS:
+            return
         # MongoDB's jar has no manifest, and a scan of the class path is slow.
         (directory / "META-INF/services").mkdir(parents=True)
         (directory / "META-INF/services/org.apache.kafka.connect.sink.SinkConnector").write_text("com.mongodb.kafka.connect.MongoSinkConnector\n")
@@ -197,9 +200,9 @@ class Connect(Stack):
     """Apache Kafka and a distributed Connect worker with the properties `worker`. The jars in the folders `more_jars` take precedence."""
 
     def __init__(self, worker: Config = CONVERTERS, more_jars: Sequence[Path] = (), *, default_ports: bool = False,
-                 default_jvm: bool = False, client: RemoteClient | None = None) -> None:
+                 default_jvm: bool = False, client: RemoteClient | None = None, plugins: Path = PLUGINS) -> None:
         """`default_ports` is for a private network. `default_jvm` is for measurements."""
-        self.settings, self.more_jars = {**CONVERTERS, **worker}, more_jars
+        self.settings, self.more_jars, self.plugins = {**CONVERTERS, **worker}, more_jars, plugins
         self.default_ports, self.default_jvm, self.client = default_ports, default_jvm, client
 
     @property
@@ -211,7 +214,7 @@ class Connect(Stack):
         return self.worker.port
 
     def launch(self) -> None:
-        if not PLUGINS.is_dir():
+        if not self.plugins.is_dir():
             raise SystemExit("Kafka Connect is not installed; run tests/servers/connect/install.sh")
         root = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-connect-")))
         self.files = root / "files"
@@ -221,7 +224,7 @@ class Connect(Stack):
         self.broker = Broker(root / "broker", jvm_options, "num.partitions=1\nbroker.session.timeout.ms=60000\n", heap=heap,
                              port=9092 if self.default_ports else 0)
         self.cleanup.callback(self.broker.kill)
-        self.worker = WorkerProcess(root / "worker", self.more_jars)
+        self.worker = WorkerProcess(root / "worker", self.more_jars, self.plugins)
         if self.default_ports:
             self.worker.port = 8083
         if self.default_jvm:

@@ -104,9 +104,9 @@ void StoredConnector::set_stopped(bool stopped) {
   if (stopped) document.values["enabled"] = false;
 }
 
-Draft Connectors::draft(const Properties& config, const std::string& node) const {
+Draft Connectors::draft(const Properties& config, const definitions::Document& replaced) const {
   const auto loaded = definitions_.loaded();
-  return draft_definition(config, {loaded->daemon, worker_, &loaded->daemon.definitions.allowed, node});
+  return draft_definition(config, {loaded->daemon, worker_, &loaded->daemon.definitions.allowed, replaced.text("node"), replaced.values});
 }
 
 // Debezium and the JDBC source log in when Connect validates them.
@@ -143,7 +143,7 @@ Result<std::optional<StoredConnector>> Connectors::find(const std::string& name)
   SLUICE_TRY(auto connector, read(connector_key(name)));
   if (connector && connector->submitted.name != name) connector.reset();
   if (connector && connector->document.values.contains(config::kDeferredTable)) {
-    Translation translation = draft(connector->submitted.config, "").translation;
+    Translation translation = draft(connector->submitted.config).translation;
     connector->provided = std::move(translation.provided);
     connector->deferred_streams = std::move(translation.definition["streams"]);
   }
@@ -153,7 +153,7 @@ Result<std::optional<StoredConnector>> Connectors::find(const std::string& name)
 Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
   SLUICE_TRY(const auto stored, find(config["name"]));
   SLUICE_CHECK(restore_config(config, stored ? stored->submitted.config : Properties()));
-  Draft drafted = draft(config, stored ? stored->document.text("node") : "");
+  Draft drafted = stored ? draft(config, stored->document) : draft(config);
   Translation& translation = drafted.translation;
   if (!translation.accepted()) return std::move(translation.keys);
   SLUICE_TRY(const auto findings, definitions_.validate(drafted.document));
@@ -168,7 +168,7 @@ Result<bool> Connectors::needs_worker(const Properties& config) const {
   const std::string class_name = Keys(config).take("connector.class", "");
   // The Java sink commits through Kafka transactions, which Sluice refuses.
   if (class_name.contains("IcebergSink")) return false;
-  const Draft drafted = draft(config, "");
+  const Draft drafted = draft(config);
   const auto is_final = [](const KeyResult& result) {
     return result.use == Use::kRefused && (result.key == "name" || result.key == "config" || result.key == "worker");
   };
@@ -193,7 +193,7 @@ Result<bool> Connectors::needs_worker(const Properties& config) const {
 
 Result<void> Connectors::configure(StoredConnector& connector, Properties config) const {
   SLUICE_CHECK(restore_config(config, connector.submitted.config));
-  Draft drafted = draft(config, connector.document.text("node"));
+  Draft drafted = draft(config, connector.document);
   const Translation& translation = drafted.translation;
   if (!translation.accepted()) return invalid_configuration(translation.refusals());
   const logging::Logger log(translation.key);

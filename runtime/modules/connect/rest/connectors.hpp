@@ -76,8 +76,8 @@ class Connectors {
   [[nodiscard]] Result<void> remove(const StoredConnector& connector);
 
  private:
-  // `node` is where the connector is pinned so far, or empty.
-  [[nodiscard]] Draft draft(const Properties& config, const std::string& node) const;
+  // `replaced` is the connector's stored definition, if it has one.
+  [[nodiscard]] Draft draft(const Properties& config, const definitions::Document& replaced = {}) const;
   [[nodiscard]] Result<void> check_login(const StoredConnector& connector) const;
   [[nodiscard]] Result<std::optional<StoredConnector>> read(const std::string& key) const;
 

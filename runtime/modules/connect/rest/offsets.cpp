@@ -124,8 +124,13 @@ pipeline::HostState reset_time_of(const store::Store& store, const StoredConnect
   return {store, sink.key, "sluice__reset_" + sink.document.text("plugin")};
 }
 
+bool is_jdbc_sink(const StoredConnector& sink) {
+  const std::string plugin = sink.document.text("plugin");
+  return plugin == "postgres_sink" || plugin == "mysql_sink";
+}
+
 Result<void> apply_reset_time(const store::Store& store, StoredConnector& sink) {
-  if (const std::string plugin = sink.document.text("plugin"); plugin != "postgres_sink" && plugin != "mysql_sink") return {};
+  if (!is_jdbc_sink(sink)) return {};
   SLUICE_TRY(const std::string time, reset_time_of(store, sink).read());
   if (!time.empty()) subtable(sink.document.values, "plugin_config")["offsets_valid_from"] = time;
   return {};
@@ -141,7 +146,7 @@ Result<void> forget_destination_offsets(Connectors& connectors, StoredConnector 
   }
   const ControlReply reply = connectors.control().call("POST", {"api", "v1", "connectors", connector.key, "actions", "forget_offsets"},
                                                        stop, json::serialize(arguments));
-  if (!reply.ok()) return reply.is("pipeline.no_such_action") ? Result<void>() : reply.failure();
+  if (!reply.ok()) return reply.is("pipeline.no_such_action") && !is_jdbc_sink(connector) ? Result<void>() : reply.failure();
   const std::string valid_from = text_at(reply.body, "/offsets_valid_from");
   if (valid_from.empty()) return {};
   SLUICE_CHECK(reset_time_of(connectors.store(), connector).update([&](std::string_view) { return Result<std::string>(valid_from); }));

@@ -29,8 +29,7 @@ json::object key_definition_json(std::string_view key) {
 }
 
 std::vector<std::string_view> listed_keys(const ConnectorClass& type) {
-  std::vector<std::string_view> keys = type.known_keys;
-  std::erase_if(keys, [](std::string_view key) { return key.contains('*'); });
+  std::vector<std::string_view> keys = type.listed_keys;
   keys.insert(keys.end(),
               {"name", "connector.class", "tasks.max", "key.converter", "value.converter", "transforms", "predicates", "errors.tolerance"});
   if (!type.is_source) keys.insert(keys.end(), {"topics", "topics.regex"});

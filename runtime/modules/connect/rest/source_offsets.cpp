@@ -122,7 +122,7 @@ json::array file_stream_offsets(const Properties& config, std::string_view state
 
 std::string debezium_server_name(const Properties& config) {
   const Keys keys(config);
-  return keys.peek("topic.prefix").value_or(keys.peek("database.server.name").value_or(""));
+  return keys.peek("topic.prefix").value_or(keys.peek("database.server.name").value_or(keys.peek("mongodb.name").value_or("")));
 }
 
 std::optional<json::array> source_offsets(std::string_view plugin, const Properties& config, std::string_view state) {

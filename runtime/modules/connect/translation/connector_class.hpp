@@ -39,6 +39,8 @@ struct Job {
   std::string topics_regex{};         // sinks: `topics.regex` in Java's syntax, if `topics` is empty
   std::int64_t tasks_max = 1;
   bool tolerates_errors = false;  // errors.tolerance = all
+  bool chooses_defaults = true;   // where versions of the original differ; see Purpose
+  Properties implied{};           // the keys that state those choices
 
   // Set by the class.
   std::string plugin{};
@@ -59,9 +61,9 @@ struct ConnectorClass {
   // The full Java name first, then other full names. Connect's aliases, such as FileStreamSink, follow from these.
   std::vector<std::string_view> names{};
   bool is_source = false;
-  // Patterns of the original class's keys. If translate leaves such a key unused, it is refused. Other unused keys are only reported.
-  std::vector<std::string_view> known_keys{};
+  // It must refuse by name each key that changes records, their destination or security. A key that it leaves unused gets a warning.
   void (*translate)(Job&) = nullptr;
+  std::vector<std::string_view> listed_keys{};  // for the REST API, beside the keys of every class
 };
 
 // Returns {stream, topic} for a Kafka topic name. Refuses `key` and returns an empty table if the name is invalid.

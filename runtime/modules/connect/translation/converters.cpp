@@ -63,9 +63,9 @@ void read_registry_stores(Keys& keys, const std::string& prefix, boost::json::ob
   if (const auto password = keys.take_verbatim(ssl + "key.password")) subtable(format, "tls")["key_password"] = *password;
   keys.harmless(ssl + "*store.password", "a PEM file has no store password");
   keys.only(ssl + "endpoint.identification.algorithm", {"https"}, "Sluice always verifies the registry's host name");
-  for (const std::string& key : keys.matching(ssl + '*')) {
-    if (!keys.is_used(key)) keys.refuse(key, "Sluice's AvroConverter does not have this option");
-  }
+  for (const char* option : {"truststore.certificates", "keystore.key", "keystore.certificate.chain", "cipher.suites", "enabled.protocols",
+                             "engine.factory.class", "provider"})
+    keys.unsupported({ssl + option}, "Sluice's AvroConverter does not have this option");
 }
 
 Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector<std::string>& warnings) {
@@ -84,10 +84,15 @@ Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector
   for (const char* option : {"schemas.cache.config", "max.schemas.per.subject", "latest.cache.*", "max.retries", "retries.*",
                              "http.*.timeout.ms", "schema.registry.url.randomize"})
     keys.harmless(prefix + option, "it tunes the registry's client");
-  for (const char* option : {"use.schema.id", "use.schema.guid", "use.latest.with.metadata", "generalized.sum.type.support",
-                             "discard.type.doc.default", "flatten.singleton.unions", "context.name.strategy", "*.schema.id.*serializer",
-                             "rule.*", "proxy.*", "request.header.*", "avro.*", "schema.backup.enabled"})
-    keys.refuse_if_set(prefix + option, "Sluice's AvroConverter does not have this option");
+  constexpr std::string_view kMissing = "Sluice's AvroConverter does not have this option";
+  for (const char* option : {"generalized.sum.type.support", "discard.type.doc.default", "flatten.singleton.unions",
+                             "avro.use.logical.type.converters", "avro.remove.java.properties", "schema.backup.enabled"})
+    keys.only(prefix + option, {"false"}, kMissing);
+  for (const char* option : {"use.schema.id", "use.schema.guid", "use.latest.with.metadata", "context.name.strategy",
+                             "key.schema.id.serializer", "value.schema.id.serializer", "key.schema.id.deserializer",
+                             "value.schema.id.deserializer", "rule.executors", "proxy.host", "request.header.*"})
+    keys.unsupported({prefix + option}, kMissing);
+  keys.unsupported({prefix + "rule.executors._default_.param.*"}, kMissing);  // the keys of field encryption
   return {ConverterKind::kAvro, true, std::move(format), !keys.take_bool(prefix + "ignore.default.for.nullables", false)};
 }
 

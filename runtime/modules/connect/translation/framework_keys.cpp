@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <array>
 
 #include <fmt/format.h>
 #include <re2/re2.h>
@@ -12,32 +11,6 @@ namespace {
 
 constexpr std::size_t kSinkTopicsMax = 64;
 constexpr std::int64_t kCreatedPartitionsMax = 1'000'000;  // the daemon's validation has the exact limit
-
-// Settings of Kafka's clients that only affect the connection to a broker.
-constexpr std::array kClientTuning{"security.*",
-                                   "ssl.*",
-                                   "sasl.*",
-                                   "client.*",
-                                   "*.ms",
-                                   "*.bytes",
-                                   "acks",
-                                   "retries",
-                                   "batch.size",
-                                   "buffer.memory",
-                                   "compression.*",
-                                   "enable.idempotence",
-                                   "max.in.flight.requests.per.connection",
-                                   "max.request.size",
-                                   "max.poll.records",
-                                   "isolation.level",
-                                   "partition.assignment.strategy",
-                                   "group.protocol",
-                                   "group.instance.id",
-                                   "check.crcs",
-                                   "enable.auto.commit",
-                                   "allow.auto.create.topics",
-                                   "metric*",
-                                   "confluent.monitoring.*"};
 
 // Refuses the client settings that change records or their partitions.
 void check_client_plugins(Keys& keys, const std::string& prefix) {
@@ -65,12 +38,10 @@ void read_client_overrides(Job& job, Keys& worker, bool is_source, boost::json::
   keys.harmless(is_source ? "consumer.override.*" : "producer.override.*", "this connector does not use that client");
   for (const std::string prefix : {is_source ? "producer.override." : "consumer.override.", "admin.override."}) {
     check_client_plugins(keys, prefix);
-    for (const char* option : kClientTuning) keys.harmless(prefix + option, "the connector uses Sluice's log, without a Kafka client");
     keys.refuse_if_set(prefix + "bootstrap.servers", "a connector can use only this daemon's topics");
     keys.refuse_if_set(prefix + "group.id", "Sluice keeps a sink's offsets under the connector's name");
-    for (const std::string& key : keys.matching(prefix + '*')) {
-      if (!keys.is_used(key)) keys.refuse(key, "Sluice has no equivalent of this client setting");
-    }
+    keys.refuse_if_set(prefix + "transactional.id", "Sluice has no Kafka transactions");
+    keys.harmless(prefix + '*', "the connector uses Sluice's log, without a Kafka client");
   }
 }
 
@@ -121,9 +92,8 @@ boost::json::object created_topic_options(Keys& keys) {
   for (const char* option : {"replication.factor", "min.insync.replicas", "unclean.leader.election.enable", "compression.*", "segment.*",
                              "flush.*", "min.cleanable.dirty.ratio", "max.message.bytes", "include", "exclude"})
     keys.harmless(prefix + option, "it tunes Kafka's storage");
-  for (const std::string& key : keys.matching(prefix + '*')) {
-    if (!keys.is_used(key)) keys.refuse(key, "a connector cannot set this topic config; create the topic first, with a Kafka client");
-  }
+  keys.only(prefix + "min.compaction.lag.ms", {"0"},
+            "a connector cannot set this topic config; create the topic first, with a Kafka client");
   keys.only("topic.creation.groups", {"", "default"},
             "all topics of a source get the same options; create the other topics first, with a Kafka client");
   return options;
@@ -154,8 +124,12 @@ void read_topics(Job& job) {
 
 void read_topic_creation(Job& job, Keys& worker) {
   boost::json::object options;
-  if (worker.take_bool("topic.creation.enable", true)) options = created_topic_options(job.keys);
-  job.keys.harmless("topic.creation.*", "Connect does not apply it either");
+  if (worker.take_bool("topic.creation.enable", true)) {
+    options = created_topic_options(job.keys);
+  } else {
+    job.keys.harmless("topic.creation.*", "Connect does not apply it either");
+  }
+  job.keys.harmless("topic.creation.enable", "only the worker has this setting");
   for (boost::json::value& value : job.streams) {
     boost::json::object& entry = value.as_object();
     entry.insert(options.begin(), options.end());

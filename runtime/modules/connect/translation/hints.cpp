@@ -84,6 +84,7 @@ constexpr auto kPostedSettings = std::to_array<PostedSetting>({
     {"*MongoSink*", "bson.overwrite_id", "`document.id.strategy.overwrite.existing=true`"},
     {"*MongoSink*", "bson.delete_on_tombstone", "`delete.on.null.values=true`"},
     {"*MongoSink*", "topic_collections", "`topic.override.TOPIC.collection`"},
+    {"*MongoDbConnector", "url", "`mongodb.connection.string` or `mongodb.hosts`"},
     {"*MongoDbConnector", "pipeline", "`cursor.pipeline`"},
     {"*ClickHouseSink*", "url", "`hostname` and `port`"},
     {"*ClickHouseSink*", "table", "`topic2TableMap`"},

@@ -164,6 +164,14 @@ void Keys::refuse_if_set(std::string_view pattern, std::string_view reason) {
   for (const std::string& key : matching(pattern)) record(key, Use::kRefused, reason);
 }
 
+void Keys::unsupported(const std::vector<std::string_view>& names, std::string_view reason) {
+  for (const std::string_view name : names) {
+    for (const std::string& key : matching(name)) {
+      if (peek(key) != "") record(key, Use::kRefused, reason);
+    }
+  }
+}
+
 bool Keys::is_refused(std::string_view key) const {
   const auto found = results_.find(key);
   return found != results_.end() && found->second.use == Use::kRefused;
@@ -175,7 +183,7 @@ bool Keys::has_refusal() const {
 
 std::vector<KeyResult> Keys::results() const {
   auto all = results_;
-  for (const auto& entry : values_) all.try_emplace(entry.first, KeyResult{entry.first, Use::kUnknown, "Connect ignores this key too"});
+  for (const auto& entry : values_) all.try_emplace(entry.first, KeyResult{entry.first, Use::kUnknown, "Sluice ignores this key"});
   std::vector<KeyResult> list;
   list.reserve(all.size());
   for (auto& entry : all) list.push_back(std::move(entry.second));

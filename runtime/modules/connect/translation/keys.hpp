@@ -59,13 +59,15 @@ class Keys {
 
   // Records and destinations are the same without the keys that match.
   void harmless(std::string_view pattern, std::string_view reason);
-  // The original ignores the keys that match. They are unknown, even if they were taken or match the class's known keys.
+  // The original ignores the keys that match. They are unknown, even if they were taken.
   void ignore(std::string_view pattern, std::string_view reason);
   // The key is harmless with one of these values, ignoring case, and refused for `reason` with another.
   void only(std::string_view key, const std::vector<std::string_view>& values, std::string_view reason);
   // A key without `*` is refused even if it is missing, which suits an unsupported default.
   void refuse(std::string_view pattern, std::string_view reason);
   void refuse_if_set(std::string_view pattern, std::string_view reason);
+  // Refuses each of these keys that has a value. Use `*` only for a part of the name that the user chooses.
+  void unsupported(const std::vector<std::string_view>& names, std::string_view reason);
 
   [[nodiscard]] bool is_used(std::string_view key) const { return results_.contains(key); }
   // Whether a take method or only() has looked at the value.
@@ -74,7 +76,7 @@ class Keys {
   [[nodiscard]] const std::set<std::string, std::less<>>& embedded_references() const { return embedded_references_; }
   [[nodiscard]] bool is_refused(std::string_view key) const;
   [[nodiscard]] bool has_refusal() const;
-  // Sorted by key. A key that nothing used is unknown.
+  // Sorted by key. A key that nothing used is unknown, and is accepted.
   [[nodiscard]] std::vector<KeyResult> results() const;
 
  private:

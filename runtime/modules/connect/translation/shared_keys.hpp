@@ -14,6 +14,8 @@ void write_conversion(const Job& job, bool is_source, boost::json::object& defin
 [[nodiscard]] boost::json::value required_value_format(const Job& job, const Converter& converter, ConverterKind kind);
 
 void read_transforms(Job& job, bool is_source);
+// Gives a transform the options and defaults of the Debezium version that the job was probably written for. Its keys begin with `prefix`.
+void apply_debezium_version(Job& job, boost::json::object& step, const std::string& prefix, bool is_source);
 
 // Reads a sink's topics and sets its streams.
 void read_topics(Job& job);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
-#include <array>
 
 #include <fmt/format.h>
 #include <boost/json/serialize.hpp>
@@ -45,31 +44,21 @@ boost::json::object take_step_options(Keys& keys, std::string_view group, const 
   return table;
 }
 
-// Whether some version of the original class has this option, which Sluice's class lacks. Sluice has all options of Kafka's classes.
-bool is_original_option(std::string_view type, std::string_view option) {
-  constexpr std::array kOfUnwrap{"drop.fields.*", "add.source.fields", "operation.header"};
-  constexpr std::array kOfOutbox{"tracing.*", "debezium.*", "table.field.event.payload.id", "table.fields.additional.error.on.missing"};
-  const auto matches = [&](const char* pattern) { return matches_pattern(pattern, option); };
-  if (type.ends_with("EventRouter")) return std::ranges::any_of(kOfOutbox, matches);
-  return (type.ends_with("ExtractNewRecordState") || type.ends_with("UnwrapFromEnvelope")) && std::ranges::any_of(kOfUnwrap, matches);
+// Whether the original class has this option, which changes records and which Sluice's class lacks.
+bool is_missing_option(std::string_view type, std::string_view option) {
+  return type.ends_with("ExtractNewRecordState") && option == "drop.fields.header.name";
 }
 
-// Only the class of Debezium 0.9 and earlier has `drop.deletes`, which overrides the option that replaced it.
-void translate_drop_deletes(Keys& keys, boost::json::object& step, const std::string& prefix) {
-  if (step.at("type").as_string().ends_with("UnwrapFromEnvelope") && step.erase("drop.deletes") > 0)
-    step["delete.handling.mode"] = keys.take_bool(prefix + "drop.deletes", true) ? "drop" : "none";
-}
-
-// Removes the option that `problem` is about from a transform or predicate, if the original ignores it.
+// Removes the option that `problem` is about from a transform or predicate, unless it changes records.
 bool drop_ignored_option(Keys& keys, boost::json::object& table, const std::string& prefix, std::string_view option,
                          std::string_view problem) {
   const std::string start = fmt::format("\"{}\" {}", option, smt::kUnreadOptionText);
-  if (!problem.starts_with(start) || is_original_option(table.at("type").as_string(), option) || table.erase(option) == 0) return false;
+  if (!problem.starts_with(start) || is_missing_option(table.at("type").as_string(), option) || table.erase(option) == 0) return false;
   keys.ignore(prefix + std::string(option), fmt::format("the class has no such option; {}", problem.substr(start.size())));
   return true;
 }
 
-// Builds the step as the daemon will. Each option that it rejects is refused, or removed if the original ignores it.
+// Builds the step as the daemon will. Each option that it rejects is refused, or removed if it has no effect.
 void check_step(Keys& keys, boost::json::object& step, const std::string& prefix, const std::string& predicate_prefix, bool is_source,
                 int& refused_builds) {
   for (int round = 0; refused_builds < kRefusedBuildsMax && !keys.is_refused(prefix + "type"); ++round) {
@@ -120,7 +109,7 @@ void read_transforms(Job& job, bool is_source) {
       keys.refuse(prefix + "predicate", "the list in `predicates` does not have this name");
       step.erase("negate");
     }
-    translate_drop_deletes(keys, step, prefix);
+    apply_debezium_version(job, step, prefix, is_source);
     check_step(keys, step, prefix, fmt::format("predicates.{}.", predicate), is_source, refused_builds);
     job.transforms.emplace_back(std::move(step));
   }

@@ -60,11 +60,6 @@ boost::json::object run_class(const ConnectorClass& type, Job& job, Keys& worker
   const boost::json::object shared = read_framework_keys(job, worker, type.is_source);
   type.translate(job);
   if (type.is_source) read_topic_creation(job, worker);
-  for (const std::string_view pattern : type.known_keys) {
-    for (const std::string& key : job.keys.matching(pattern)) {
-      if (!job.keys.is_used(key)) job.keys.refuse(key, "Sluice does not support this option");
-    }
-  }
   boost::json::object definition{{"key", job.key}, {"type", type.is_source ? "source" : "sink"}, {"plugin", job.plugin}};
   definition["streams"] = job.streams;
   write_conversion(job, type.is_source, definition);
@@ -93,6 +88,14 @@ void check_mapped_values(Keys& keys, const Providers& providers, bool is_complet
   }
 }
 
+void warn_of_unknown_keys(Translation& translation) {
+  std::vector<std::string> names;
+  for (const KeyResult& result : translation.keys) {
+    if (result.use == Use::kUnknown) names.push_back(clean_text(result.key, kConnectKeyBytesMax));
+  }
+  if (!names.empty()) translation.warnings.push_back(fmt::format("Sluice ignores these keys: {}", fmt::join(names, ", ")));
+}
+
 // A connector's or a worker's properties, after Providers::mark().
 struct MarkedValues {
   Properties values{};
@@ -118,7 +121,7 @@ struct MarkedValues {
   }
 };
 
-Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Providers providers, const Properties& worker) {
+Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Providers providers, const Properties& worker, Purpose purpose) {
   Keys& keys = own.keys = Keys(own.values);
   Keys& worker_keys = inherited.keys = Keys(inherited.values);
   for (const auto& [key, problem] : own.problems) keys.refuse(key, problem);
@@ -134,7 +137,7 @@ Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Provide
     std::erase_if(out.keys, [](const KeyResult& result) { return result.key != "connector.class"; });
     return out;
   }
-  Job job{.keys = keys, .worker = worker, .name = out.name, .key = out.key};
+  Job job{.keys = keys, .worker = worker, .name = out.name, .key = out.key, .chooses_defaults = purpose == Purpose::kStore};
   boost::json::value definition = run_class(*out.connector_class, job, worker_keys);
   providers.write_references(definition);
   for (const auto& [key, problem] : inherited.problems) {
@@ -144,7 +147,9 @@ Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Provide
   check_mapped_values(keys, providers, !keys.has_refusal() && !worker_keys.has_refusal(), "", out.warnings);
   check_mapped_values(worker_keys, providers, false, "the worker's ", out.warnings);
 
+  out.implied = std::move(job.implied);
   out.keys = keys.results();
+  warn_of_unknown_keys(out);
   for (KeyResult& result : worker_keys.results()) {
     if (result.use == Use::kRefused) out.keys.push_back({result.key, result.use, "in the worker's settings: " + result.reason});
   }
@@ -207,7 +212,7 @@ Translation translate(const Properties& config, const Properties& worker, const 
   inherited.values = providers.mark(worker, inherited.problems);
   // Each further round has fewer keys with references.
   for (bool has_resolved = false;; has_resolved = true) {
-    Translation out = translate_marked(own, inherited, providers, worker);
+    Translation out = translate_marked(own, inherited, providers, worker, purpose);
     out.is_deferred = has_resolved || !own.keys.embedded_references().empty();
     out.provided = own.provided;
     if (!resolve || (!own.resolve_needed(providers, resolve, purpose) && !inherited.resolve_needed(providers, resolve, purpose)))

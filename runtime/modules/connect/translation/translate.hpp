@@ -21,6 +21,7 @@ struct Translation {
   std::vector<std::string> warnings{};
   bool is_deferred = false;          // the definition depends on values from config providers, so it must not be stored
   Properties provided{};             // the resolved values that belong to the connector, by key
+  Properties implied{};              // keys that were missing, with the value that the translation has chosen
   Properties used_worker{};          // the worker's properties that the result depends on
   boost::json::object incomplete{};  // what a supported class translated despite a refusal; it must not run
 
@@ -30,7 +31,8 @@ struct Translation {
 };
 
 // The references of Keys::take_embedded() are resolved only for a definition that runs, so that an import need not read them.
-enum class Purpose : std::uint8_t { kStore, kRun };
+// Only kStore chooses between the defaults of the original's versions. kKeep replaces a definition that was stored without that choice.
+enum class Purpose : std::uint8_t { kStore, kKeep, kRun };
 
 // `config` includes `name`. `worker` holds the worker's properties. The definition still has to pass the daemon's validation.
 // A reference to a config provider stays a reference, unless a class must read its value. Without `resolve`, such a key is refused.
@@ -39,6 +41,9 @@ enum class Purpose : std::uint8_t { kStore, kRun };
 
 // Adapts a definition that replaces `stored`. A Debezium source of release 0.3 stays without `drop_in`, which would change its events.
 void keep_released_events(const boost::json::value& stored, boost::json::object& definition);
+
+// Whether an entry of [[transforms]] unwraps Debezium's events, and does not say what becomes of a delete.
+[[nodiscard]] bool lacks_delete_mode(const boost::json::object& step);
 
 // Adapts a stored translation of `config`. Before release 0.5, it had the mode `all_tables` even if Debezium creates no publication.
 void narrow_released_publication(const Properties& config, boost::json::object& definition);

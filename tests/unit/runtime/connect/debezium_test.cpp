@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/runtime/connect/translated.hpp"
@@ -108,16 +109,80 @@ TEST(ConnectDebezium, RefusesWhatWouldChangeTheRecords) {
                            {"provide.transaction.metadata", "true"},
                            {"skipped.operations", "d"},
                            {"table.include.list", "(?!a).*"},
-                           {"signal.enabled.channels", "jmx"},
+                           {"notification.enabled.channels", "log,sink"},
+                           {"driver.socketFactory", "com.example.Tunnel"},
+                           {"column.propagate.source.type", ".*"},
                            {"database.initial.statements", "SET x = 1"},
-                           {"topic.prefix", "_a"},
-                           {"message.prefix.include.list", "a"}};
+                           {"topic.prefix", "_a"}};
   for (const auto& [key, value] : refused) {
     EXPECT_EQ(debezium_postgres_job({{key, value}}).use(key), "refused") << key;
     EXPECT_EQ(debezium_1_mysql_job({{key, value}}).use(key), "refused") << key;
   }
   EXPECT_EQ(debezium_1_mysql_job({{"snapshot.mode", "never"}}).use("snapshot.mode"), "refused");
   EXPECT_EQ(debezium_1_mysql_job({{"table.include.list", "a"}, {"table.blacklist", "b"}}).use("table.blacklist"), "refused");
+}
+
+TEST(ConnectDebezium, RefusesTheKeysOfOneDatabaseOnlyThere) {
+  for (const char* key : {"message.prefix.include.list", "slot.stream.params", "database.sslfactory", "driver.sslmode"})
+    EXPECT_EQ(debezium_postgres_job({{key, "require"}}).use(key), "refused") << key;
+  for (const char* key : {"gtid.source.includes", "database.ssl.truststore", "database.requireSSL", "driver.sessionVariables"}) {
+    EXPECT_EQ(debezium_1_mysql_job({{key, "true"}}).use(key), "refused") << key;
+    EXPECT_EQ(debezium_postgres_job({{key, "true"}}).use(key), "unknown") << key;
+  }
+}
+
+TEST(ConnectDebezium, AcceptsOtherKeysWithAWarning) {
+  for (const char* key : {"database.include", "database.connection.timeout", "snapshot.new.tables", "column.masks", "internal.x"}) {
+    for (const Translated& job : {debezium_postgres_job({{key, "x"}}), debezium_1_mysql_job({{key, "x"}})}) {
+      EXPECT_EQ(job.refusals(), "") << key;
+      EXPECT_THAT(job.warnings, testing::Contains(std::string("Sluice ignores these keys: ") + key));
+    }
+  }
+  EXPECT_EQ(debezium_postgres_job({{"database.ssl", "false"}, {"signal.enabled.channels", "source,jmx"}}).refusals(), "");
+  EXPECT_THAT(debezium_postgres_job({{"signal.data.collection", "signals"}}).warnings, testing::Contains(testing::HasSubstr("no signal")));
+  EXPECT_THAT(debezium_postgres_job({{"slot.drop.on.stop", "true"}}).warnings, testing::Contains(testing::HasSubstr("retains WAL")));
+}
+
+Properties with_debezium_transform(const std::string& type, Properties keys = {}) {
+  keys.insert({{"transforms", "t"}, {"transforms.t.type", "io.debezium.transforms." + type}});
+  return keys;
+}
+
+TEST(ConnectDebezium, ASourceDropsDeletesUnlessItsKeysShowALaterVersion) {
+  constexpr std::string_view kMode = "/transforms/0/delete.tombstone.handling.mode";
+  const auto source = [](Properties keys) {
+    return debezium_postgres_job(with_debezium_transform("ExtractNewRecordState", std::move(keys)));
+  };
+  const auto names_option = testing::Contains(testing::HasSubstr("transforms.t.delete.tombstone.handling.mode="));
+  EXPECT_EQ(source({}).at(kMode), "drop");
+  EXPECT_THAT(source({}).warnings, names_option);
+  EXPECT_EQ(source({{"extended.headers.enabled", "false"}}).at(kMode), "tombstone");
+  const Translated explicit_job = source({{"transforms.t.drop.tombstones", "false"}});
+  EXPECT_EQ(explicit_job.at(kMode), "absent");
+  EXPECT_THAT(explicit_job.warnings, testing::Not(names_option));
+}
+
+TEST(ConnectDebezium, ASinkGetsTombstonesOnlyIfItDeletes) {
+  Properties config = with_debezium_transform("ExtractNewRecordState", {{"name", "job"},
+                                                                        {"connector.class", "io.confluent.connect.jdbc.JdbcSinkConnector"},
+                                                                        {"topics", "t"},
+                                                                        {"pk.mode", "record_key"},
+                                                                        {"connection.url", "jdbc:postgresql://db/shop?user=u"}});
+  constexpr std::string_view kMode = "/transforms/0/delete.tombstone.handling.mode";
+  EXPECT_EQ(Translated(config).at(kMode), "drop");
+  EXPECT_EQ(Translated(config, {{"delete.enabled", "TRUE"}}).at(kMode), "tombstone");
+  for (const Purpose purpose : {Purpose::kKeep, Purpose::kRun})
+    EXPECT_TRUE(lacks_delete_mode(translate(config, {}, {}, purpose).definition.at("transforms").at(0).as_object()));
+}
+
+TEST(ConnectDebezium, ARetiredOptionAppliesOnlyInTheVersionThatHasIt) {
+  const Properties outbox = with_debezium_transform("outbox.EventRouter", {{"transforms.t.table.field.event.payload.id", "order_id"}});
+  EXPECT_EQ(debezium_1_mysql_job(outbox).at("/transforms/0/table.field.event.key"), "order_id");
+  EXPECT_EQ(debezium_postgres_job(outbox).at("/transforms/0/table.field.event.key"), "absent");
+  EXPECT_EQ(debezium_postgres_job(outbox).use("transforms.t.table.field.event.payload.id"), "unknown");
+  const Properties lenient =
+      with_debezium_transform("outbox.EventRouter", {{"transforms.t.table.fields.additional.error.on.missing", "false"}});
+  EXPECT_EQ(debezium_postgres_job(lenient).at("/transforms/0/table.field.additional.missing"), "ignore");
 }
 
 }  // namespace

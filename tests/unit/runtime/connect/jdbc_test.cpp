@@ -50,14 +50,10 @@ TEST(JdbcUrl, RefusesByNameWithoutShowingThePassword) {
                                                     {"jdbc:mysql://db/shop&password=hunter2", "URL's database"},
                                                     {"jdbc:mysql://app:1/hunter2@db/shop", "URL's database"},
                                                     {"jdbc:mysql://db/shop?user=x;password=hunter2", "separate"},
-                                                    {"jdbc:mysql://db/shop?password=ab&hunter2=x", "%26"},
-                                                    {"jdbc:mysql://db/shop?trustStorePassword=ab&hunter2=x", "%26"},
-                                                    {"jdbc:postgresql://db/shop?sslpassword=ab&z=1&hunter2=x", "%26"},
                                                     {"jdbc:mysql://db/shop?useSSL=1", "useSSL"},
                                                     {"jdbc:mysql://db/shop?requireSSL=on", "requireSSL"},
                                                     {"jdbc:mysql://db/shop?verifyServerCertificate=", "verifyServerCertificate"},
                                                     {"jdbc:mysql://db/shop?serverTimezone=Europe/Paris", "serverTimezone"},
-                                                    {"jdbc:postgresql://db/shop?password=a&hunter2", "%26"},
                                                     {"jdbc:postgresql://db/shop?password=hunter2%2", "escape"},
                                                     {"jdbc:postgresql://db/shop?password=hunter2%00", "escape"},
                                                     {"jdbc:postgresql://db:70000/shop", "HOST:PORT"},
@@ -70,12 +66,28 @@ TEST(JdbcUrl, RefusesByNameWithoutShowingThePassword) {
   }
 }
 
-TEST(JdbcUrl, RefusesDriverOptionsOutsideTheUrl) {
-  for (const char* const key : {"connection.serverTimezone", "connection.sessionVariables", "connection.channelBinding"}) {
+TEST(JdbcUrl, WarnsOfOtherParametersWithoutShowingThePassword) {
+  for (const char* url : {"jdbc:mysql://db/shop?password=ab&hunter2=x", "jdbc:mysql://db/shop?trustStorePassword=ab&hunter2=x",
+                          "jdbc:postgresql://db/shop?sslpassword=ab&z=1&hunter2=x", "jdbc:postgresql://db/shop?password=a&hunter2"}) {
+    const Translated job = jdbc_sink_with({{"connection.url", url}});
+    EXPECT_THAT(job.warnings, ::testing::Contains(::testing::HasSubstr("%26"))) << url;
+    EXPECT_THAT(job.warnings, ::testing::Each(::testing::Not(::testing::HasSubstr("hunter2")))) << url;
+  }
+  const Translated job = jdbc_sink_with({{"connection.url", "jdbc:mysql://db/shop?useLegacyDatetimeCode=false&tinyInt1isBit=true"}});
+  EXPECT_EQ(job.refusals(), "");
+  EXPECT_THAT(job.warnings, ::testing::Contains(::testing::EndsWith("connection.url: tinyInt1isBit, useLegacyDatetimeCode")));
+  EXPECT_EQ(jdbc_sink_with({{"connection.url", "jdbc:mariadb://db/shop?useSsl=true"}}).use("connection.url"), "refused");
+}
+
+TEST(JdbcUrl, RefusesOnlySignificantDriverOptionsOutsideTheUrl) {
+  for (const char* const key : {"connection.currentSchema", "connection.options", "connection.channelBinding"}) {
     EXPECT_EQ(jdbc_sink_with({{key, "x"}}).use(key), "refused") << key;
     EXPECT_EQ(jdbc_source_with({{key, "x"}}).use(key), "refused") << key;
   }
-  EXPECT_EQ(jdbc_sink_with({{"connection.ds.pool.size", "5"}, {"connection.attempts", "3"}}).refusals(), "");
+  for (const char* const key : {"connection.serverTimezone", "connection.sessionVariables"})
+    EXPECT_EQ(jdbc_sink_with({{"connection.url", "jdbc:mysql://db/shop"}, {key, "x"}}).use(key), "refused") << key;
+  for (const char* const key : {"connection.ds.pool.size", "connection.attempts", "connection.host", "connection.driver_class"})
+    EXPECT_EQ(jdbc_sink_with({{key, "5"}}).refusals(), "") << key;
 }
 
 TEST(JdbcSink, RefusesWhatTheOriginalCannotRun) {

@@ -46,7 +46,7 @@ TEST(MongoSinkClass, RefusesWhatWouldChangeTheDocuments) {
                                {"mongo.errors.tolerance", "all"},
                                {"post.processor.chain", "x.Processor"},
                                {"timeseries.timefield", "at"},
-                               {"value.projection.list", "password"}};
+                               {"value.projection.type", "BlockList"}};
   for (const auto& [key, value] : unsupported) EXPECT_EQ(mongo_sink({{key, value}}).use(key), "refused") << key;
 }
 
@@ -82,6 +82,19 @@ TEST(DebeziumMongoClass, RefusesWhatWouldChangeTheRecords) {
                                {"skipped.operations", "d"},     {"snapshot.mode", "always"},
                                {"capture.start.op.time", "1"},  {"snapshot.collection.filter.overrides", "a.b"}};
   for (const auto& [key, value] : unsupported) EXPECT_EQ(Translated(base, {{key, value}}).use(key), "refused") << key;
+}
+
+TEST(DebeziumMongoClass, TurnsHostsIntoAUrl) {
+  const auto job = [](const std::string& hosts, const char* discovers = "true") {
+    return Translated({{"connector.class", "MongoDbConnector"},
+                       {"mongodb.name", "a"},
+                       {"mongodb.hosts", hosts},
+                       {"mongodb.members.auto.discover", discovers}});
+  };
+  EXPECT_EQ(job("s1=rs0/a:1, [::1]:2").at("/plugin_config/url"), "mongodb://a:1,[::1]:2/?directConnection=false&replicaSet=rs0");
+  EXPECT_EQ(job("rs0/a", "false").at("/plugin_config/url"), "mongodb://a/?directConnection=true");
+  for (const char* hosts : {"", "rs0/a;rs1/b", "user:secret@a", "a/?tls=false"})
+    EXPECT_EQ(job(hosts).use("mongodb.hosts"), "refused") << hosts;
 }
 
 }  // namespace

@@ -224,8 +224,8 @@ TEST(ConnectClasses, KeepTheEventsOfAReleasedDebeziumSource) {
   EXPECT_EQ(replacing(deferred), released);
 }
 
-TEST(ConnectClasses, RefuseOnlyTheLeftoverKeysThatTheOriginalKnows) {
-  EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.will.topic", "x"}}).use("mqtt.will.topic"), "refused");
+TEST(ConnectClasses, AcceptLeftoverKeys) {
+  EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.will.topic", "x"}}).use("mqtt.will.topic"), "unknown");
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"comment", "x"}}).use("comment"), "unknown");
   EXPECT_THAT(Translated(plain_file_sink(), {{"connector.class", "io.debezium.connector.oracle.OracleConnector"}}).refusals(),
               testing::AllOf(HasSubstr("no Oracle connector"), HasSubstr("bootstrap.servers")));

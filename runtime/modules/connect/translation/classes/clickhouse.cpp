@@ -35,6 +35,7 @@ void translate_clickhouse_login(Job& job) {
   if (const std::string password = keys.take_verbatim("password").value_or(""); !password.empty()) job.plugin_config["password"] = password;
   keys.only("jdbcConnectionProperties", {"", "?sslmode=strict", uses_tls ? "?ssl=true&sslmode=strict" : "?ssl=false"},
             "Sluice has no JDBC driver; `ssl` turns on TLS, with a verified certificate");
+  keys.unsupported({"ssl_socket_sni"}, "Sluice sends `hostname` as the name of the server");
   keys.only("proxyType", {"IGNORE", "DIRECT"}, "remove the key, and set `proxy` in the imported file");
 }
 
@@ -101,9 +102,7 @@ void translate_clickhouse_sink(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> clickhouse_classes() {
-  return {{.names = {"com.clickhouse.kafka.connect.ClickHouseSinkConnector"},
-           .known_keys = {"ssl_socket_sni"},
-           .translate = translate_clickhouse_sink}};
+  return {{.names = {"com.clickhouse.kafka.connect.ClickHouseSinkConnector"}, .translate = translate_clickhouse_sink}};
 }
 
 }  // namespace sluice::connect

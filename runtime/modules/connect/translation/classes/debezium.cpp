@@ -6,6 +6,7 @@
 
 #include "runtime/modules/connect/translation/classes/classes.hpp"
 #include "runtime/modules/connect/translation/classes/debezium_common.hpp"
+#include "runtime/modules/connect/translation/classes/driver_options.hpp"
 #include "runtime/modules/connect/translation/translate.hpp"
 
 namespace sluice::connect {
@@ -23,6 +24,12 @@ std::string require_debezium_value(Keys& keys, std::string_view key) {
 void translate_debezium_login(Job& job) {
   job.plugin_config["username"] = require_debezium_value(job.keys, "database.user");
   if (const auto password = job.keys.take_verbatim("database.password")) job.plugin_config["password"] = *password;
+}
+
+// Call it after the class has used its own keys.
+void refuse_debezium_driver_options(Keys& keys, bool is_mysql) {
+  for (const char* prefix : {"database.", "driver."})
+    refuse_driver_options(keys, prefix, is_mysql, "Sluice has no JDBC driver, and no equivalent of this option");
 }
 
 void translate_debezium_postgres_connection(Job& job) {
@@ -106,13 +113,17 @@ void translate_debezium_postgres(Job& job) {
   for (const char* key :
        {"slot.max.retries", "slot.retry.delay.ms", "status.update.interval.ms", "lsn.flush.timeout.*", "schema.refresh.mode"})
     keys.harmless(key, "it tunes Debezium's own reading and reporting");
-  keys.only("slot.drop.on.stop", {"false"}, "Sluice keeps the slot, so that a restart loses no change");
+  if (keys.take_bool("slot.drop.on.stop", false))
+    job.warnings.emplace_back("slot.drop.on.stop: Sluice keeps the slot, which retains WAL; drop it when you delete the connector");
   keys.only("flush.lsn.source", {"true"}, "Sluice confirms every position that it has stored");
   keys.only("lsn.flush.mode", {"connector", "connector_and_driver"}, "Sluice confirms every position that it has stored");
   keys.only("xmin.fetch.interval.ms", {"0"}, "source.xmin is always null");
   keys.only("money.fraction.digits", {"2"}, "money has two fraction digits");
   keys.only("include.unknown.datatypes", {"false"}, "Sluice writes a value of an unknown type as a string, not as bytes");
   keys.refuse_if_set("replica.identity.autoset.values", "Sluice does not alter tables; run ALTER TABLE ... REPLICA IDENTITY");
+  keys.unsupported({"message.prefix.include.list"}, "Sluice writes no logical decoding messages");
+  keys.unsupported({"slot.stream.params"}, "Sluice always uses pgoutput; select the tables with table.include.list");
+  refuse_debezium_driver_options(keys, /*is_mysql=*/false);
 }
 
 void translate_debezium_mysql_tls(Job& job) {
@@ -125,7 +136,8 @@ void translate_debezium_mysql_tls(Job& job) {
     subtable(job.plugin_config, "tls")["enabled"] = true;
     job.warnings.emplace_back("database.ssl.mode: the server's certificate and host name are verified with the system's CAs");
   }
-  keys.refuse("database.ssl.*store*", "Sluice reads no Java key store; remove the key, and set PEM files in `tls` after the import");
+  keys.unsupported({"database.ssl.keystore", "database.ssl.truststore"},
+                   "Sluice reads no Java key store; remove the key, and set PEM files in `tls` after the import");
 }
 
 void translate_debezium_mysql(Job& job) {
@@ -157,6 +169,9 @@ void translate_debezium_mysql(Job& job) {
     keys.ignore(key, "it is for PostgreSQL");
   keys.only("database.useSSL", {"false"}, "set database.ssl.mode instead");
   keys.only("include.query", {"false"}, "source.query is always null");
+  keys.only("enable.time.adjuster", {"true"}, "Sluice has no such choice for years with two digits");
+  keys.unsupported({"gtid.source.includes", "gtid.source.excludes"}, "Sluice reads the transactions of every server");
+  refuse_debezium_driver_options(keys, /*is_mysql=*/true);
 }
 
 }  // namespace
@@ -172,14 +187,8 @@ void narrow_released_publication(const Properties& config, boost::json::object& 
 }
 
 std::vector<ConnectorClass> debezium_classes() {
-  return {{.names = {"io.debezium.connector.postgresql.PostgresConnector"},
-           .is_source = true,
-           .known_keys = debezium_known_keys(),
-           .translate = translate_debezium_postgres},
-          {.names = {"io.debezium.connector.mysql.MySqlConnector"},
-           .is_source = true,
-           .known_keys = debezium_known_keys(),
-           .translate = translate_debezium_mysql}};
+  return {{.names = {"io.debezium.connector.postgresql.PostgresConnector"}, .is_source = true, .translate = translate_debezium_postgres},
+          {.names = {"io.debezium.connector.mysql.MySqlConnector"}, .is_source = true, .translate = translate_debezium_mysql}};
 }
 
 }  // namespace sluice::connect

@@ -26,8 +26,8 @@ std::string debezium_key(Keys& keys, std::string key, const std::string& old_key
   return key;
 }
 
-std::string take_debezium_prefix(Job& job) {
-  const std::string key = debezium_key(job.keys, "topic.prefix", "database.server.name");
+std::string take_debezium_prefix(Job& job, const std::string& old_key) {
+  const std::string key = debezium_key(job.keys, "topic.prefix", old_key);
   if (key != "topic.prefix")
     job.warnings.emplace_back("events have Debezium 3's form, whose `source` and envelope have more fields than Debezium 1's");
   std::string prefix = job.keys.require(key);
@@ -181,8 +181,11 @@ void translate_debezium_signals(Job& job, const std::string& prefix) {
       std::string table = keys.take("signal.data.collection", "");
       std::erase_if(table, [](char c) { return c == '"' || c == '`'; });
       if (table.empty()) continue;
-      if (std::ranges::count(table, '.') != 1) keys.refuse("signal.data.collection", "name one table, with its schema or database");
-      debezium_options(job)["signal_data_collection"] = table;
+      if (std::ranges::count(table, '.') == 1) {
+        debezium_options(job)["signal_data_collection"] = table;
+      } else {
+        job.warnings.emplace_back("signal.data.collection: no signal can arrive; name one table, with its schema or database");
+      }
     } else if (channel == "kafka") {
       const std::string topic = keys.take("signal.kafka.topic", prefix + "-signal");
       debezium_options(job)["signal_kafka_topic"] = topic;
@@ -190,7 +193,7 @@ void translate_debezium_signals(Job& job, const std::string& prefix) {
                                     ? "signals are read from Sluice's own topic, whatever signal.kafka.bootstrap.servers names"
                                     : "signal.kafka.topic is not a valid topic name, so no signal can arrive through it");
     } else {
-      keys.refuse("signal.enabled.channels", "Sluice supports the channels source and kafka");
+      job.warnings.emplace_back("signal.enabled.channels: Sluice reads signals only from the channels source and kafka");
     }
   }
   keys.harmless("signal.data.collection", "Sluice's snapshots write no watermarks");
@@ -234,25 +237,34 @@ void accept_debezium_tuning(Keys& keys) {
 }
 
 void refuse_debezium_features(Keys& keys) {
-  keys.refuse("column.mask.*", "masks and hashes are not supported; exclude the column, or use the transform MaskField");
-  keys.refuse("column.truncate.*", "Sluice does not shorten values");
-  keys.refuse("snapshot.select.statement.overrides*", "a snapshot reads whole tables");
-  keys.refuse("*.propagate.source.type", "Sluice's schemas do not name the database's types");
-  keys.only("message.key.columns", {""}, "the key is always the table's primary key or replica identity");
   keys.only("snapshot.include.collection.list", {""}, "the first snapshot reads every captured table");
-  keys.only("converters", {""}, "custom converters are Java code");
-  keys.only("post.processors", {""}, "post processors are Java code");
-  keys.only("notification.enabled.channels", {"", "log"}, "Sluice shows snapshots in the connector's status");
+  keys.unsupported({"converters", "post.processors", "sourceinfo.struct.maker"}, "Sluice cannot load Java classes");
+  constexpr std::string_view kNotifications = "notification.enabled.channels";
+  if (keys.peek(kNotifications).value_or("").contains("sink")) keys.refuse(kNotifications, "Sluice writes no topic of notifications");
+  keys.harmless(kNotifications, "Sluice shows snapshots in the connector's status");
   keys.only("provide.transaction.metadata", {"false"}, "Sluice writes no transaction topic and no transaction block");
+  keys.only("source.struct.version", {"v2"}, "Sluice writes the present form of `source`");
+  keys.only("topic.delimiter", {"."}, "the parts of a topic's name are joined by dots");
+}
+
+void refuse_debezium_table_features(Job& job) {
+  Keys& keys = job.keys;
+  keys.unsupported({"column.mask.with.*.chars", "column.mask.hash.*"},
+                   "masks and hashes are not supported; exclude the column, or use the transform MaskField");
+  keys.unsupported({"column.truncate.to.*.chars"}, "Sluice does not shorten values");
+  keys.unsupported({"snapshot.select.statement.overrides"}, "a snapshot reads whole tables");
+  keys.unsupported({"database.initial.statements"}, "Sluice runs no statements of yours on its connections");
+  // These add parameters to the schemas, which a converter without schemas omits.
+  if (job.key_converter.has_schema || job.value_converter.has_schema)
+    keys.unsupported({"column.propagate.source.type", "datatype.propagate.source.type"},
+                     "Sluice's schemas do not name the database's types");
+  keys.only("message.key.columns", {""}, "the key is always the table's primary key or replica identity");
   keys.only("skip.messages.without.change", {"false"}, "Sluice sends every update");
   keys.only("field.name.adjustment.mode", {"none"}, "fields have the names of their columns");
   keys.only("sanitize.field.names", {"false"}, "fields have the names of their columns");
   keys.only("include.schema.comments", {"false"}, "Sluice's schemas have no comments");
   keys.only("table.ignore.builtin", {"true"}, "Sluice does not capture the server's own tables");
   keys.only("snapshot.query.mode", {"select_all"}, "a snapshot reads whole tables");
-  keys.only("source.struct.version", {"v2"}, "Sluice writes the present form of `source`");
-  keys.only("openlineage.integration.enabled", {"false"}, "Sluice does not report to OpenLineage");
-  keys.only("topic.delimiter", {"."}, "the parts of a topic's name are joined by dots");
   for (const char* key : {"unavailable.value.placeholder", "toasted.value.placeholder"})
     keys.only(key, {"__debezium_unavailable_value"}, "the placeholder is fixed");
 }
@@ -263,7 +275,7 @@ void translate_debezium_capture(Job& job, std::string_view container) {
   Keys& keys = job.keys;
   job.plugin_config["envelope"] = "debezium";
   debezium_options(job)["drop_in"] = true;
-  const std::string prefix = take_debezium_prefix(job);
+  const std::string prefix = take_debezium_prefix(job, "database.server.name");
   translate_debezium_topics(job, prefix);
   translate_debezium_heartbeats(job, prefix);
   translate_debezium_lists(job, container, "schema");
@@ -276,6 +288,7 @@ void translate_debezium_capture(Job& job, std::string_view container) {
   translate_debezium_signals(job, prefix);
   accept_debezium_tuning(keys);
   refuse_debezium_features(keys);
+  refuse_debezium_table_features(job);
   keys.only("topic.naming.strategy",
             {container == "database" ? "io.debezium.schema.DefaultTopicNamingStrategy" : "io.debezium.schema.SchemaTopicNamingStrategy"},
             "another strategy is Java code; use the transform RegexRouter");
@@ -283,7 +296,7 @@ void translate_debezium_capture(Job& job, std::string_view container) {
 
 void translate_debezium_collections(Job& job) {
   job.plugin_config["envelope"] = "debezium";
-  const std::string prefix = take_debezium_prefix(job);
+  const std::string prefix = take_debezium_prefix(job, "mongodb.name");
   translate_debezium_topics(job, prefix);
   translate_debezium_heartbeats(job, prefix);
   translate_debezium_lists(job, "database", "database");
@@ -297,46 +310,6 @@ void translate_debezium_collections(Job& job) {
   boost::json::value interval = debezium_options(job)["heartbeat_interval"];
   debezium_options(job).erase("heartbeat_interval");
   if (!interval.is_null()) job.plugin_config["heartbeat_interval"] = std::move(interval);
-}
-
-std::vector<std::string_view> debezium_known_keys() {
-  return {"binlog.*",
-          "column.*",
-          "connect.*",
-          "database.*",
-          "datatype.*",
-          "ddl.parser.type",
-          "driver.*",
-          "enable.time.adjuster",
-          "flush.lsn.source",
-          "gtid.*",
-          "guardrail.*",
-          "heartbeat.*",
-          "include.query",
-          "include.unknown.datatypes",
-          "internal.*",
-          "lsn.*",
-          "message.*",
-          "money.fraction.digits",
-          "notification.*",
-          "offset.mismatch.strategy",
-          "openlineage.*",
-          "publication.*",
-          "replica.identity.autoset.values",
-          "resolve.create.table.like.schema",
-          "schema.include.list",
-          "schema.exclude.list",
-          "schema.whitelist",
-          "schema.blacklist",
-          "schema.refresh.mode",
-          "signal.*",
-          "slot.*",
-          "snapshot.*",
-          "sourceinfo.struct.maker",
-          "topic.transaction",
-          "transaction.metadata.factory",
-          "transaction.topic",
-          "xmin.fetch.interval.ms"};
 }
 
 }  // namespace sluice::connect

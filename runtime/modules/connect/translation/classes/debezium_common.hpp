@@ -11,7 +11,4 @@ void translate_debezium_capture(Job& job, std::string_view container);
 // Sets the streams, the envelope, the lists, the heartbeats and the signals of mongodb_source.
 void translate_debezium_collections(Job& job);
 
-// Patterns for the keys of versions 1 to 3, and for those that Debezium passes to its JDBC driver.
-[[nodiscard]] std::vector<std::string_view> debezium_known_keys();
-
 }  // namespace sluice::connect

@@ -40,6 +40,14 @@ void translate_search_connection(Job& job, bool uses_tls) {
     job.keys.harmless(key, "Sluice has its own timeouts, and retries until the server responds");
 }
 
+// `prefix` comes before the names of Kafka's ssl.* settings.
+void refuse_search_tls_options(Keys& keys, std::string_view prefix) {
+  for (const char* option : {"truststore.certificates", "keystore.key", "keystore.certificate.chain", "cipher.suites", "enabled.protocols",
+                             "engine.factory.class", "provider"})
+    keys.unsupported({fmt::format("{}ssl.{}", prefix, option)},
+                     "Sluice reads certificates from PEM files, and negotiates TLS 1.2 or later");
+}
+
 void translate_elastic_tls(Job& job, bool uses_tls) {
   if (!uses_tls) return job.keys.harmless("elastic.https.*", "applies only with elastic.security.protocol = SSL");
   for (const auto& [store, setting] : {std::pair("truststore", "ca_file"), std::pair("keystore", "cert_file")}) {
@@ -53,6 +61,7 @@ void translate_elastic_tls(Job& job, bool uses_tls) {
     subtable(job.plugin_config, "tls")["key_password"] = *password;
   job.keys.only("elastic.https.ssl.endpoint.identification.algorithm", {"https"}, "Sluice always verifies the server's name");
   job.keys.only("elastic.https.ssl.protocol", {"TLS", "TLSv1.2", "TLSv1.3"}, "Sluice negotiates TLS 1.2 or later");
+  refuse_search_tls_options(job.keys, "elastic.https.");
 }
 
 // Reads a flag such as key.ignore, which the key "topic." + flag turns on for some topics.
@@ -131,6 +140,9 @@ void translate_elasticsearch_sink(Job& job) {
   keys.harmless("max.connection.idle.time.ms", "Sluice reconnects when needed");
   keys.only("external.resource.usage", {"disabled"}, "name the index or alias with a RegexRouter instead");
   keys.only("data.stream.type", {"none"}, R"(data streams are not translated; elasticsearch_sink has mode = "data_stream")");
+  keys.unsupported({"topic.index.map"}, "name the index with a RegexRouter instead");
+  keys.unsupported({"kerberos.user.principal", "kerberos.keytab.path"}, "Sluice does not support Kerberos");
+  keys.unsupported({"proxy.username", "proxy.password"}, "remove the key, and put the login into `proxy` in the imported file");
   keys.only("external.version.header", {""}, "Sluice sends no versions; the last record for an ID wins");
 }
 
@@ -151,18 +163,19 @@ void translate_opensearch_sink(Job& job) {
   keys.only("data.stream.enabled", {"false"}, R"(data streams are not translated; elasticsearch_sink has mode = "data_stream")");
   keys.only("existing.resource.type", {"none"}, "name the index or alias with a RegexRouter instead");
   keys.only("routing.type", {"none"}, "custom routing is not supported");
+  keys.unsupported({"aws.access_key_id", "aws.secret_access_key", "aws.sts.role.arn", "aws.region"}, "AWS signatures are not translated");
+  keys.unsupported({"connection.ssl.keystore.location", "connection.ssl.truststore.location"},
+                   "remove the key, and set PEM files in tls.* in the imported file");
+  keys.only("connection.trust.all.certificates", {"false"}, "Sluice always verifies the server's certificate");
+  refuse_search_tls_options(keys, "connection.");
 }
 
 }  // namespace
 
 std::vector<ConnectorClass> elasticsearch_classes() {
   return {
-      {.names = {"io.confluent.connect.elasticsearch.ElasticsearchSinkConnector"},
-       .known_keys = {"elastic.https.*", "kerberos.*", "proxy.username", "proxy.password", "data.stream.*", "topic.index.map",
-                      "topic.to.external.resource.mapping", "max.external.resource.mappings", "auto.create.indices.at.start"},
-       .translate = translate_elasticsearch_sink},
+      {.names = {"io.confluent.connect.elasticsearch.ElasticsearchSinkConnector"}, .translate = translate_elasticsearch_sink},
       {.names = {"io.aiven.kafka.connect.opensearch.OpensearchSinkConnector", "io.aiven.kafka.connect.opensearch.OpenSearchSinkConnector"},
-       .known_keys = {"aws.*", "connection.*", "data.stream*", "routing.*", "topic.to.existing.resource.mapping"},
        .translate = translate_opensearch_sink}};
 }
 

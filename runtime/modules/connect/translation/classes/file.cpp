@@ -58,8 +58,8 @@ void translate_file_sink(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> file_classes() {
-  return {{{"org.apache.kafka.connect.file.FileStreamSourceConnector"}, true, {"file", "topic", "batch.size"}, translate_file_source},
-          {{"org.apache.kafka.connect.file.FileStreamSinkConnector"}, false, {"file"}, translate_file_sink}};
+  return {{{"org.apache.kafka.connect.file.FileStreamSourceConnector"}, true, translate_file_source, {"file", "topic", "batch.size"}},
+          {{"org.apache.kafka.connect.file.FileStreamSinkConnector"}, false, translate_file_sink, {"file"}}};
 }
 
 }  // namespace sluice::connect

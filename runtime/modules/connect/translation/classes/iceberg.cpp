@@ -34,6 +34,31 @@ void translate_iceberg_catalog(Job& job) {
   copy("s3.secret-access-key", "s3", "secret_access_key");
   keys.harmless(prefix + "s3.path-style-access", "Sluice uses path-style requests for an endpoint other than AWS");
   keys.harmless("iceberg.catalog", "a REST catalog does not use its name");
+  keys.only(prefix + "rest.auth.type", {"none", "oauth2"}, "set `token` or `credential` for OAuth2, or rest.sigv4-enabled");
+  keys.only(prefix + "s3.sse.type", {"none"}, "Sluice does not request encryption; make it the bucket's default");
+  for (const char* key : {"s3.remote-signing-enabled", "s3.access-grants.enabled"})
+    keys.only(prefix + key, {"false"}, "Sluice signs its own requests to S3");
+  for (const char* key : {"audience",
+                          "resource",
+                          "header.*",
+                          "rest.access-key-id",
+                          "rest.secret-access-key",
+                          "rest.session-token",
+                          "rest.client.proxy.hostname",
+                          "rest.client.tls.configurer-impl",
+                          "http-client.proxy-endpoint",
+                          "client.factory",
+                          "client.credentials-provider",
+                          "client.assume-role.arn",
+                          "s3.client-factory-impl",
+                          "s3.access-points.*",
+                          "s3.acl",
+                          "s3.write.storage-class",
+                          "s3.write.tags.*",
+                          "encryption.kms-impl",
+                          "table-default.*",
+                          "table-override.*"})
+    keys.unsupported({prefix + key}, "Sluice does not translate this property of the catalog");
 }
 
 // The original writes days(COLUMN) and bucket(COLUMN, N).
@@ -99,7 +124,10 @@ void translate_iceberg_sink(Job& job) {
   translate_iceberg_creation(job, table);
   if (const auto interval = keys.take_integer("iceberg.control.commit.interval-ms", 1))
     subtable(job.settings, "batching")["flush_interval"] = milliseconds_text(*interval);
-  keys.only("iceberg.tables.default-commit-branch", {"main"}, "Sluice commits to the branch main");
+  for (const std::string& key : {std::string("iceberg.tables.default-commit-branch"), fmt::format("iceberg.table.{}.commit-branch", table)})
+    keys.only(key, {"main"}, "Sluice commits to the branch main");
+  keys.only("iceberg.tables.write-props.write.format.default", {"parquet"}, "Sluice writes Parquet");
+  keys.unsupported({"iceberg.tables.write-props.write.data.path"}, "Sluice writes to the table's own location");
   keys.only("iceberg.tables.schema-case-insensitive", {"false"}, "a field must have the case of its column");
   keys.only("iceberg.tables.replace-null-with-default", {"true"}, "a null becomes its field's default");
   keys.harmless("iceberg.tables.schema-force-optional", "Sluice creates only optional columns");
@@ -114,7 +142,6 @@ void translate_iceberg_sink(Job& job) {
 
 std::vector<ConnectorClass> iceberg_classes() {
   return {{.names = {"org.apache.iceberg.connect.IcebergSinkConnector", "io.tabular.iceberg.connect.IcebergSinkConnector"},
-           .known_keys = {"iceberg.catalog.*", "iceberg.hadoop*", "iceberg.table.*", "iceberg.tables.write-props.*"},
            .translate = translate_iceberg_sink}};
 }
 

@@ -5,10 +5,13 @@
 #include <fmt/format.h>
 
 #include "runtime/modules/connect/translation/classes/classes.hpp"
+#include "runtime/modules/connect/translation/classes/driver_options.hpp"
 #include "runtime/modules/connect/translation/classes/jdbc_url.hpp"
 
 namespace sluice::connect {
 namespace {
+
+constexpr std::string_view kDriverOptionReason = "Sluice reads the options of the driver only from connection.url";
 
 boost::json::array jdbc_name_list(const std::vector<std::string>& names) {
   return boost::json::array(names.begin(), names.end());
@@ -29,6 +32,9 @@ JdbcDatabase read_confluent_jdbc(Job& job) {
   for (const char* const key : {"connection.attempts", "connection.backoff.ms"}) keys.harmless(key, "Sluice reconnects until it succeeds");
   keys.ignore("connection.username", "the key for the user is connection.user");
   keys.harmless("connection.ds.*", "Sluice keeps one connection for each worker");
+  keys.only("jdbc.credentials.provider.class", {"io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"},
+            "Sluice cannot load Java classes");
+  refuse_driver_options(keys, "connection.", database.is_mysql, kDriverOptionReason);
   return database;
 }
 
@@ -76,6 +82,8 @@ void translate_confluent_jdbc_sink(Job& job) {
   keys.harmless("mssql.use.merge.holdlock", "it affects only SQL Server");
   keys.only("date.timezone", {"DB_TIMEZONE", "UTC"}, "Sluice writes dates in UTC");
   keys.only("table.name.normalize", {"false"}, "use a RegexRouter to change the topic's name");
+  keys.unsupported({"topics.to.tables.mapping"}, "use a RegexRouter to change the topic's name");
+  keys.unsupported({"string.output.value.column.name"}, "use the transform HoistField");
   keys.only("timestamp.fields.list", {""}, "use the transform TimestampConverter");
   keys.harmless("timestamp.precision.mode", "it applies only to timestamp.fields.list");
   finish_jdbc_sink(job, database,
@@ -88,6 +96,23 @@ void translate_confluent_jdbc_sink(Job& job) {
                     {"deletes", deletes},
                     {"replace.null.with.default", keys.take_bool("replace.null.with.default", true)}},
                    "pk.mode");
+}
+
+void refuse_debezium_jdbc_features(Keys& keys, const JdbcDatabase& database) {
+  constexpr std::string_view kJava = "Sluice cannot load Java classes";
+  for (const char* const key : {"table.naming.strategy", "collection.naming.strategy"}) {
+    keys.only(key,
+              {"io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy", "io.debezium.sink.naming.DefaultCollectionNamingStrategy"},
+              kJava);
+  }
+  keys.only("column.naming.strategy",
+            {"io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy", "io.debezium.sink.naming.DefaultColumnNamingStrategy"},
+            kJava);
+  keys.unsupported({"cloud.events.schema.name.pattern"}, "Sluice does not unwrap CloudEvents");
+  keys.unsupported({"keyed.message.batch.mode"}, "Sluice forms its own batches");
+  keys.unsupported({"hibernate.default_schema", "hibernate.default_catalog"}, "name the schema in collection.name.format");
+  require_jdbc_utc(keys, "hibernate.jdbc.time_zone");
+  refuse_driver_options(keys, "hibernate.connection.", database.is_mysql, kDriverOptionReason);
 }
 
 void translate_debezium_jdbc_sink(Job& job) {
@@ -106,6 +131,7 @@ void translate_debezium_jdbc_sink(Job& job) {
     keys.harmless(key, "Sluice keeps one connection for each worker, and retries until the database is available");
   keys.harmless("dialect.postgres.unnest.insert.enabled", "Sluice chooses its own statements");
   keys.harmless("dialect.sqlserver.*", "it affects only SQL Server");
+  refuse_debezium_jdbc_features(keys, database);
   const std::string older_table = keys.take("table.name.format", "${topic}");
   finish_jdbc_sink(job, database,
                    {{"type", "table_row"},
@@ -222,27 +248,19 @@ void translate_jdbc_source(Job& job) {
   for (const char* const key : {"table.blacklist", "table.include.list", "table.exclude.list"})
     keys.only(key, {""}, "Sluice does not search for tables; list them in table.whitelist");
   keys.only("query.suffix", {""}, "Sluice writes the end of its queries itself");
+  keys.unsupported({"timestamp.columns.mapping", "incrementing.column.mapping"},
+                   "all tables need the same columns; use several connectors");
+  keys.unsupported({"query.masked"}, "write the statement in `query`");
 }
 
 }  // namespace
 
 std::vector<ConnectorClass> jdbc_classes() {
-  // Confluent's connectors pass each key connection.NAME on to the driver, where it can change the results.
-  const std::vector<std::string_view> shared{"connection.*", "jdbc.credentials.provider.*"};
-  const auto with = [&](std::vector<std::string_view> keys) {
-    keys.insert(keys.end(), shared.begin(), shared.end());
-    return keys;
-  };
   return {{.names = {"io.confluent.connect.jdbc.JdbcSinkConnector", "io.aiven.connect.jdbc.JdbcSinkConnector"},
-           .known_keys = with({"string.output.value.column.name", "topics.to.tables.mapping"}),
            .translate = translate_confluent_jdbc_sink},
-          {.names = {"io.debezium.connector.jdbc.JdbcSinkConnector"},
-           .known_keys = {"hibernate.*", "*.naming.*", "dialect.postgres.*", "dialect.starrocks.*", "cloud.events.*",
-                          "keyed.message.batch.mode", "enable.sces", "openlineage.*"},
-           .translate = translate_debezium_jdbc_sink},
+          {.names = {"io.debezium.connector.jdbc.JdbcSinkConnector"}, .translate = translate_debezium_jdbc_sink},
           {.names = {"io.confluent.connect.jdbc.JdbcSourceConnector", "io.aiven.connect.jdbc.JdbcSourceConnector"},
            .is_source = true,
-           .known_keys = with({"timestamp.columns.mapping", "incrementing.column.mapping", "query.masked"}),
            .translate = translate_jdbc_source}};
 }
 

@@ -10,6 +10,7 @@
 
 #include "core/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/modules/connect/translation/classes/driver_options.hpp"
 
 namespace sluice::connect {
 namespace {
@@ -104,16 +105,19 @@ class JdbcUrl {
     if (std::ranges::count(words, word) == 0) throw JdbcUrlError(fmt::format("the URL parameter {} must be one of: {}", name, allowed));
     return word;
   }
-  // `harmless` is separated by spaces.
-  void finish(std::string_view harmless) {
+  // Checks the parameters that were not taken. `harmless` is separated by spaces.
+  void finish(Job& job, bool is_mysql, std::string_view harmless) {
     for (const std::string_view name : jdbc_url_parts(harmless, ' ')) take(name);
-    if (parameters_.empty()) return;
-    // The rest of a password with an unescaped & looks like a name.
-    const auto& [name, value] = *parameters_.begin();
-    if (after_password_.contains(name))
-      throw JdbcUrlError("the URL has an unsupported parameter after a password; write & in a password as %26, or put the password last");
-    throw JdbcUrlError(value.empty() ? "the URL has a parameter without a value; write & in a password as %26"
-                                     : fmt::format("Sluice does not support the URL parameter {}", clean_text(name, 60)));
+    std::set<std::string> ignored;
+    for (const auto& [name, value] : parameters_) {
+      if (is_significant_driver_option(is_mysql, name, value))
+        throw JdbcUrlError(fmt::format("Sluice does not support the URL parameter {}", name));
+      // The rest of a password with an unescaped & looks like a name.
+      const bool may_be_secret = value.empty() || after_password_.contains(name);
+      ignored.insert(may_be_secret ? "one that may be part of a password (write & in a password as %26)" : clean_text(name, 60));
+    }
+    if (!ignored.empty())
+      job.warnings.push_back(fmt::format("Sluice ignores these parameters of {}: {}", kJdbcUrlKey, fmt::join(ignored, ", ")));
   }
 
   std::vector<Host> hosts;
@@ -169,9 +173,9 @@ void map_postgres_url(Job& job, JdbcUrl& url) {
   // PostgreSQL's driver prefers the URL's login.
   if (const auto user = url.take("user")) job.plugin_config["username"] = *user;
   if (const auto password = url.take("password")) job.plugin_config["password"] = *password;
-  url.finish(
-      "stringtype reWriteBatchedInserts prepareThreshold tcpKeepAlive connectTimeout loginTimeout socketTimeout defaultRowFetchSize "
-      "loggerLevel binaryTransfer");
+  url.finish(job, /*is_mysql=*/false,
+             "stringtype reWriteBatchedInserts prepareThreshold tcpKeepAlive connectTimeout loginTimeout socketTimeout defaultRowFetchSize "
+             "loggerLevel binaryTransfer");
   job.plugin_config["connection"] = connection;
 }
 
@@ -220,9 +224,9 @@ bool map_mysql_url(Job& job, JdbcUrl& url) {
   for (const char* const name : {"serverTimezone", "connectionTimeZone"}) url.take_one_of(name, "utc gmt etc/utc");
   url.take_one_of("characterEncoding", "utf8 utf-8 utf8mb4");
   const bool as_null = url.take_one_of("zeroDateTimeBehavior", "exception converttonull convert_to_null") != "exception";
-  url.finish(
-      "allowPublicKeyRetrieval useUnicode autoReconnect rewriteBatchedStatements useCursorFetch defaultFetchSize connectTimeout "
-      "socketTimeout cachePrepStmts tcpKeepAlive nullCatalogMeansCurrent nullDatabaseMeansCurrent");
+  url.finish(job, /*is_mysql=*/true,
+             "allowPublicKeyRetrieval useUnicode autoReconnect rewriteBatchedStatements useCursorFetch defaultFetchSize connectTimeout "
+             "socketTimeout cachePrepStmts tcpKeepAlive nullCatalogMeansCurrent nullDatabaseMeansCurrent");
   return as_null;
 }
 

@@ -74,11 +74,13 @@ void translate_lenses_client(Job& job) {
     copy("connect.mqtt.ssl.cert", tls, "cert_file");
     copy("connect.mqtt.ssl.key", tls, "key_file");
   } else {
-    keys.refuse_if_set("connect.mqtt.ssl.*", "certificates need an ssl:// address in connect.mqtt.hosts");
+    keys.unsupported({"connect.mqtt.ssl.ca.cert", "connect.mqtt.ssl.cert", "connect.mqtt.ssl.key"},
+                     "certificates need an ssl:// address in connect.mqtt.hosts");
   }
   keys.only("connect.mqtt.service.quality", {"0", "1"}, "Sluice uses QoS 1, so a message can arrive twice");
   keys.harmless("connect.mqtt.clean", "Sluice loses no message that a clean session would deliver");
   keys.only("connect.mqtt.process.duplicates", {"true"}, "Sluice keeps a resent message, because it may be the only copy");
+  keys.unsupported({"connect.source.converters", "connect.mqtt.source.converters"}, "name the converter in the WITHCONVERTER clause");
   keys.only("connect.mqtt.share.replicate", {"false"}, "Sluice runs one subscriber for each connector");
   for (const char* key : {"connect.mqtt.timeout", "connect.mqtt.keep.alive", "connect.mqtt.polling.timeout"})
     keys.harmless(key, "it tunes the MQTT client");
@@ -120,7 +122,6 @@ std::vector<ConnectorClass> lenses_classes() {
   return {{{"io.lenses.streamreactor.connect.mqtt.source.MqttSourceConnector",
             "com.datamountaineer.streamreactor.connect.mqtt.source.MqttSourceConnector"},
            true,
-           {"connect.mqtt.*", "connect.converter.*", "connect.source.*"},
            translate_lenses_source}};
 }
 

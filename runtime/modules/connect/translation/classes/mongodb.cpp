@@ -39,6 +39,12 @@ constexpr auto kMongoTuningKeys =
     std::to_array<std::string_view>({"max.batch.size", "bulk.write.ordered", "rate.limiting.timeout", "rate.limiting.every.n",
                                      "max.num.retries", "retries.defer.timeout", "mongo.errors.log.enable"});
 
+// A topic can override these settings too.
+constexpr auto kMongoDocumentKeys = std::to_array<std::string_view>(
+    {"database", "namespace.mapper", "document.id.strategy", "document.id.strategy.overwrite.existing", "document.id.strategy.uuid.format",
+     "projection.type", "projection.list", "writemodel.strategy", "delete.on.null.values", "post.processor.chain",
+     "field.value.transformer", "change.data.capture.handler", "timeseries.timefield", "errors.tolerance"});
+
 MongoStrategy take_mongo_strategy(Keys& keys, std::string_view key, std::string_view package, std::span<const MongoStrategy> supported) {
   const std::string given = keys.take(key, "");
   std::vector<std::string_view> names;
@@ -117,7 +123,7 @@ void take_mongo_overrides(Job& job) {
       keys.harmless(key, "it tunes batching, retries or logging");
     } else if (std::ranges::any_of(all, [&](const std::string& other) { return overrides(other) && keys.peek(other) == keys.peek(key); })) {
       keys.harmless(key, "it repeats the connector's value");
-    } else {
+    } else if (std::ranges::any_of(kMongoDocumentKeys, overrides)) {
       keys.refuse(key, "only a topic's collection can be overridden; give this topic a connector of its own");
     }
   }
@@ -126,11 +132,12 @@ void take_mongo_overrides(Job& job) {
 void refuse_mongo_processing(Keys& keys) {
   keys.only("post.processor.chain", {"com.mongodb.kafka.connect.sink.processor.DocumentIdAdder", ""},
             "post-processors are not supported; use the transforms ReplaceField and InsertField");
-  for (const char* pattern : {"key.projection.*", "value.projection.*", "field.renamer.*"}) {
-    for (const std::string& key : keys.matching(pattern)) {
-      if (!keys.is_used(key)) keys.only(key, {"none", "", "[]"}, "post-processors are not supported; use the transform ReplaceField");
-    }
+  for (const char* key : {"key.projection.type", "value.projection.type", "field.renamer.mapping", "field.renamer.regexp"}) {
+    if (!keys.is_used(key)) keys.only(key, {"none", "", "[]"}, "post-processors are not supported; use the transform ReplaceField");
   }
+  keys.unsupported({"field.value.transformer"}, "Sluice cannot load Java classes");
+  keys.only("mongo.custom.auth.mechanism.enable", {"false"}, "Sluice cannot load Java classes");
+  keys.only("csfle.enabled", {"false"}, "Sluice does not encrypt fields");
   keys.only("namespace.mapper", {"com.mongodb.kafka.connect.sink.namespace.mapping.DefaultNamespaceMapper"},
             "only DefaultNamespaceMapper is supported; after the import, `collection` can be a template such as {field.NAME}");
   keys.only("change.data.capture.handler", {""}, "CDC handlers are not supported; use ExtractNewRecordState, or mongodb_sink's cdc mode");
@@ -152,17 +159,14 @@ void translate_mongo_sink(Job& job) {
             "it must equal errors.tolerance, which applies to all errors");
   for (const std::string_view key : kMongoTuningKeys) keys.harmless(key, "it tunes batching, retries or logging");
   keys.harmless("server.api.*", "Sluice's writes are the same in every API version");
-  keys.refuse_if_set("connection.ssl.*", "Sluice reads PEM files, not Java key stores; remove the key, and set tls.* in the imported file");
+  keys.unsupported({"connection.ssl.keystore", "connection.ssl.truststore"},
+                   "Sluice reads PEM files, not Java key stores; remove the key, and set tls.* in the imported file");
 }
 
 }  // namespace
 
 std::vector<ConnectorClass> mongodb_classes() {
-  return {{{"com.mongodb.kafka.connect.MongoSinkConnector"},
-           false,
-           {"csfle.*", "document.id.*", "change.data.capture.*", "field.value.*", "mongo.custom.*", "mongodbaws.*", "namespace.mapper.*",
-            "timeseries.*"},
-           translate_mongo_sink}};
+  return {{{"com.mongodb.kafka.connect.MongoSinkConnector"}, false, translate_mongo_sink}};
 }
 
 }  // namespace sluice::connect

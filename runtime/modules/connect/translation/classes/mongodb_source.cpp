@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // MongoDB's MongoSourceConnector and Debezium's MongoDbConnector.
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include "runtime/modules/connect/translation/classes/classes.hpp"
 #include "runtime/modules/connect/translation/classes/debezium_common.hpp"
@@ -122,13 +123,37 @@ void translate_mongo_source(Job& job) {
     keys.harmless(key, "it tunes batching or logging");
   keys.harmless("*errors.deadletterqueue.topic.name", "it gets the events that do not fit a schema, and the format json has none");
   keys.harmless("server.api.*", "the events are the same in every API version");
-  keys.refuse_if_set("connection.ssl.*", kMongoKeyStores);
+  keys.unsupported({"connection.ssl.keystore", "connection.ssl.truststore"}, kMongoKeyStores);
+  keys.only("mongo.custom.auth.mechanism.enable", {"false"}, "Sluice cannot load Java classes");
+}
+
+// Before version 2.2, a configuration could list its servers as [[SHARD=]REPLICA_SET/]HOST[:PORT],...
+std::string url_of_debezium_mongo_hosts(Keys& keys) {
+  static const RE2 kHosts(R"((?:(?:[\w.-]+=)?([\w.-]+)/)?([\w.:\[\]-]+(?:,[\w.:\[\]-]+)*),?)");
+  std::string text = keys.take("mongodb.hosts", "");
+  std::erase(text, ' ');
+  std::string replica_set;
+  std::string hosts;
+  if (!RE2::FullMatch(text, kHosts, &replica_set, &hosts)) {
+    keys.refuse("mongodb.hosts",
+                "write HOST:PORT,HOST:PORT with an optional REPLICA_SET/ before it; for a sharded cluster, list its routers");
+    return "";
+  }
+  const bool is_direct = !keys.take_bool("mongodb.members.auto.discover", true) && !hosts.contains(',');
+  return fmt::format("mongodb://{}/?directConnection={}{}", hosts, is_direct,
+                     is_direct || replica_set.empty() ? "" : "&replicaSet=" + replica_set);
 }
 
 void translate_debezium_mongo_login(Job& job) {
   Keys& keys = job.keys;
-  const std::string url = keys.take_verbatim("mongodb.connection.string").value_or("");
-  if (url.empty()) keys.refuse("mongodb.connection.string", "a value is required");
+  std::string url = keys.take_verbatim("mongodb.connection.string").value_or("");
+  if (!url.empty()) {
+    keys.harmless("mongodb.hosts", "mongodb.connection.string replaces it");
+  } else if (keys.has("mongodb.hosts")) {
+    url = url_of_debezium_mongo_hosts(keys);
+  } else {
+    keys.refuse("mongodb.connection.string", "a value is required");
+  }
   job.plugin_config["url"] = url;
   const std::string source = keys.take("mongodb.authsource", "admin");
   if (const auto user = keys.take_verbatim("mongodb.user")) {
@@ -138,7 +163,9 @@ void translate_debezium_mongo_login(Job& job) {
   if (const auto password = keys.take_verbatim("mongodb.password")) job.plugin_config["password"] = *password;
   if (keys.take_bool("mongodb.ssl.enabled", false)) subtable(job.plugin_config, "tls")["enabled"] = true;
   keys.only("mongodb.ssl.invalid.hostname.allowed", {"false"}, "Sluice verifies the server's host name");
-  keys.refuse_if_set("mongodb.ssl.*store*", kMongoKeyStores);
+  keys.unsupported({"mongodb.ssl.keystore", "mongodb.ssl.truststore"}, kMongoKeyStores);
+  keys.only("mongodb.authentication.class", {"io.debezium.connector.mongodb.connection.DefaultMongoDbAuthProvider"},
+            "Sluice cannot load Java classes");
   for (const char* key : {"mongodb.*.ms", "cursor.max.await.time.ms"}) keys.harmless(key, "it tunes the Java driver");
 }
 
@@ -164,6 +191,10 @@ void translate_debezium_mongo(Job& job) {
   translate_debezium_collections(job);
   translate_debezium_mongo_capture(job);
   keys.only("skipped.operations", {"t", "none"}, "filter the operations with cursor.pipeline");
+  keys.unsupported({"field.exclude.list", "field.blacklist", "field.renames"},
+                   "use cursor.pipeline, or the transforms ExtractNewDocumentState and ReplaceField");
+  keys.unsupported({"snapshot.collection.filter.overrides"}, "a snapshot reads whole collections");
+  keys.unsupported({"capture.start.op.time"}, "Sluice starts at the present");
   keys.only("filters.match.mode", {"regex"}, "write the lists as regular expressions");
   keys.only("cursor.pipeline.order", {"internal_first"}, "the pipeline runs after the include and exclude lists");
   keys.only("cursor.oversize.handling.mode", {"fail"}, "Sluice stops at an event above 16 MiB");
@@ -176,13 +207,8 @@ void translate_debezium_mongo(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> mongodb_source_classes() {
-  std::vector<std::string_view> debezium_keys = debezium_known_keys();
-  debezium_keys.insert(debezium_keys.end(), {"capture.*", "cursor.*", "field.*", "mongodb.*"});
-  return {{{"com.mongodb.kafka.connect.MongoSourceConnector"},
-           true,
-           {"change.stream.*", "*copy.existing.*", "mongo.custom.*", "mongodbaws.*", "output.*", "startup.*"},
-           translate_mongo_source},
-          {{"io.debezium.connector.mongodb.MongoDbConnector"}, true, std::move(debezium_keys), translate_debezium_mongo}};
+  return {{{"com.mongodb.kafka.connect.MongoSourceConnector"}, true, translate_mongo_source},
+          {{"io.debezium.connector.mongodb.MongoDbConnector"}, true, translate_debezium_mongo}};
 }
 
 }  // namespace sluice::connect

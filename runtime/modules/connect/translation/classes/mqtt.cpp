@@ -24,13 +24,11 @@ void translate_mqtt_client(Job& job) {
     if (const std::string value = keys.take_verbatim("mqtt." + setting).value_or(""); !value.empty()) job.plugin_config[setting] = value;
   }
   if (uses_tls) subtable(job.plugin_config, "tls")["enabled"] = true;
-  for (const std::string& key : keys.matching("mqtt.ssl.*")) {
-    if (uses_tls && keys.peek(key) != "") {
-      keys.refuse(key, "Sluice reads PEM files, not Java key stores; remove the key, and set tls.* in the imported connector file");
-    } else {
-      keys.harmless(key, "no key store is in use");
-    }
+  if (uses_tls) {
+    keys.unsupported({"mqtt.ssl.trust.store.path", "mqtt.ssl.key.store.path"},
+                     "Sluice reads PEM files, not Java key stores; remove the key, and set tls.* in the imported connector file");
   }
+  keys.harmless("mqtt.ssl.*", "no key store is in use");
   keys.only("mqtt.qos", {"0", "1"}, "Sluice uses QoS 1, so a message can arrive twice");
   keys.harmless("mqtt.clean.session.enabled", "Sluice loses no message that a clean session would deliver");
   for (const char* key : {"mqtt.connect.timeout.seconds", "mqtt.keepalive.interval.seconds", "max.retry.time.ms", "records.buffer.queue.*"})
@@ -68,8 +66,8 @@ void translate_mqtt_sink(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> mqtt_classes() {
-  return {{{"io.confluent.connect.mqtt.MqttSourceConnector"}, true, {"mqtt.*", "kafka.topic"}, translate_mqtt_source},
-          {{"io.confluent.connect.mqtt.MqttSinkConnector"}, false, {"mqtt.*"}, translate_mqtt_sink}};
+  return {{{"io.confluent.connect.mqtt.MqttSourceConnector"}, true, translate_mqtt_source, {"kafka.topic"}},
+          {{"io.confluent.connect.mqtt.MqttSinkConnector"}, false, translate_mqtt_sink}};
 }
 
 }  // namespace sluice::connect

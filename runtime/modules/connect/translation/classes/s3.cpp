@@ -257,6 +257,8 @@ void translate_s3_credentials(Job& job) {
     copy("s3.credentials.provider.sts.role.session.name", "role_session_name");
     copy("s3.credentials.provider.sts.role.external.id", "external_id");
     if (!aws.contains("role_arn")) keys.refuse("s3.credentials.provider.sts.role.arn", "this provider needs a role");
+    keys.unsupported({"s3.credentials.provider.aws.access.key.id", "s3.credentials.provider.aws.secret.access.key"},
+                     "set aws.access.key.id and aws.secret.access.key instead");
   } else if (const auto found = kProviders.find(provider); found != kProviders.end()) {
     if (!aws.contains("access_key_id")) aws["provider"] = found->second;  // the keys take precedence in the original
   } else if (!name.empty()) {
@@ -332,8 +334,7 @@ void translate_s3_sink(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> s3_classes() {
-  return {
-      {.names = {"io.confluent.connect.s3.S3SinkConnector"}, .known_keys = {"s3.credentials.provider.*"}, .translate = translate_s3_sink}};
+  return {{.names = {"io.confluent.connect.s3.S3SinkConnector"}, .translate = translate_s3_sink}};
 }
 
 }  // namespace sluice::connect
