@@ -31,25 +31,6 @@ void check_bson(bson_iter_t& field, int depth) {
   if (field.err_off != 0) reject_record("the BSON is corrupt");
 }
 
-// BSON ends with a zero byte, and JSON cannot.
-Document parse_document(std::string_view bytes, std::string_view what) {
-  if (bytes.size() > kDocumentBytesMax) reject_record(fmt::format("the {} exceeds MongoDB's limit of 16 MiB", what));
-  const auto* const data = reinterpret_cast<const std::uint8_t*>(bytes.data());
-  bson_error_t error{};
-  bson_t* parsed = nullptr;
-  if (bytes.ends_with('\0')) {
-    parsed = bson_new_from_data(data, bytes.size());
-  } else if (JsonDocument json; json.parse(bytes).kind() == JsonKind::kObject) {  // libbson would ignore text after the object
-    parsed = bson_new_from_json(data, std::ssize(bytes), &error);
-  }
-  if (parsed == nullptr) reject_record(fmt::format("the {} is neither BSON nor an object in Extended JSON", what));
-  Document document(parsed);
-  bson_iter_t field;
-  if (!bson_iter_init(&field, parsed)) reject_record("the BSON is corrupt");
-  check_bson(field, 1);
-  return document;
-}
-
 void for_each_field(const Document& document, const std::function<void(const std::string& name, const bson_iter_t& field)>& visit) {
   bson_iter_t field;
   for (bson_iter_init(&field, document.get()); bson_iter_next(&field);) visit(bson_iter_key(&field), field);
@@ -184,6 +165,25 @@ Document update_of(Document& fields, bool adds_timestamps) {
 }
 
 }  // namespace
+
+// BSON ends with a zero byte, and JSON cannot.
+Document parse_document(std::string_view bytes, std::string_view what) {
+  if (bytes.size() > kDocumentBytesMax) reject_record(fmt::format("the {} exceeds MongoDB's limit of 16 MiB", what));
+  const auto* const data = reinterpret_cast<const std::uint8_t*>(bytes.data());
+  bson_error_t error{};
+  bson_t* parsed = nullptr;
+  if (bytes.ends_with('\0')) {
+    parsed = bson_new_from_data(data, bytes.size());
+  } else if (JsonDocument json; json.parse(bytes).kind() == JsonKind::kObject) {  // libbson would ignore text after the object
+    parsed = bson_new_from_json(data, std::ssize(bytes), &error);
+  }
+  if (parsed == nullptr) reject_record(fmt::format("the {} is neither BSON nor an object in Extended JSON", what));
+  Document document(parsed);
+  bson_iter_t field;
+  if (!bson_iter_init(&field, parsed)) reject_record("the BSON is corrupt");
+  check_bson(field, 1);
+  return document;
+}
 
 void add_bson_record(const BsonSettings& settings, const Batch& batch, const Record& record, const Collection& collection,
                      BulkWriter& writer) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
+#include "copied_documents.hpp"
 #include "document_json.hpp"
 #include "early_deletes.hpp"
 #include "native_types.hpp"
@@ -79,7 +80,8 @@ Document filter_of(const mirror::RowQuery& query, const mirror::Table& table, co
   if (query.matches.empty()) return {};
   if (query.matches_key) {
     std::vector<Document> ids;
-    for (const std::vector<Field>& key : query.matches) ids.push_back(form.id_of(key, table.columns));
+    for (const std::vector<Field>& key : query.matches)
+      ids.push_back(holds_copied_documents(table) ? id_of_copied_row(key) : form.id_of(key, table.columns));
     return single("_id", any_id_of(ids));
   }
   Document any;
@@ -289,15 +291,21 @@ std::vector<mirror::StoredColumn> CollectionTarget::stored_columns(const mirror:
   return stored;
 }
 
+Document CollectionTarget::document_of(const mirror::Table& table, const mirror::RowOperation& operation) {
+  if (holds_copied_documents(table))
+    return operation.kind == RowKind::kDelete ? id_of_copied_row(operation.key) : copied_document(operation);
+  Document id =
+      operation.key.empty() ? id_from_text(operation.row_id) : id_form(table, /*writes=*/true).id_of(operation.key, table.columns);
+  return with_columns(std::move(id), operation, dates_);
+}
+
 void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
   if (operation.kind == RowKind::kClear) {
     flush();
     return for_each_page_of_ids(table.name,
                                 [&](std::span<const Document> page) { delete_many(table.name, single("_id", any_id_of(page))); });
   }
-  Document id =
-      operation.key.empty() ? id_from_text(operation.row_id) : id_form(table, /*writes=*/true).id_of(operation.key, table.columns);
-  Operation next{.action = Action::kDelete, .document = with_columns(std::move(id), operation, dates_)};
+  Operation next{.action = Action::kDelete, .document = document_of(table, operation)};
   if (operation.kind == RowKind::kUpdate) {
     next.action = Action::kMerge;
     if (buffers_[table.name].expects_rows == !operation.must_exist) flush();
@@ -338,6 +346,9 @@ void CollectionTarget::send(const std::string& collection, const Buffer& buffer)
 }
 
 std::vector<Document> CollectionTarget::find(const std::string& collection, const Query& query) {
+  // No id follows MaxKey, and the server refuses it as a bound.
+  if (bson_iter_t id; query.after != nullptr && bson_iter_init_find(&id, query.after->get(), "_id") && BSON_ITER_HOLDS_MAXKEY(&id))
+    return {};
   const Document by_id(BCON_NEW("_id", BCON_INT32(1)));
   Document request = single("find", collection);
   Document filters = single("0", query.filter);
@@ -373,6 +384,7 @@ void CollectionTarget::for_each_page_of_ids(const std::string& collection, const
 }
 
 mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
+  const bool is_copy = holds_copied_documents(table);
   const Document after = id_from_text(query.cursor);
   mirror::RowPage page;
   const Query selected{.filter = filter_of(query, table, id_form(table, /*writes=*/false), dates_),
@@ -380,7 +392,7 @@ mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror:
                        .limit = query.limit};
   RowReader reader(table, dates_);
   for (const Document& document : find(table.name, selected)) {
-    page.rows.push_back({.id = id_text(document), .values = reader.json(document)});
+    page.rows.push_back({.id = id_text(document), .values = is_copy ? copied_row(document) : reader.json(document)});
   }
   // A reply has at most 16 MiB, so a short page need not be the last.
   if (!page.rows.empty()) page.cursor = page.rows.back().id;

@@ -57,6 +57,7 @@ class CollectionTarget final : public mirror::TableTarget {
   // Only a write chooses the form.
   [[nodiscard]] const IdForm& id_form(const mirror::Table& table, bool writes);
   [[nodiscard]] IdForm choose_id_form(const mirror::Table& table, bool is_new);
+  [[nodiscard]] Document document_of(const mirror::Table& table, const mirror::RowOperation& operation);
   // Returns the reply of a command that succeeded or failed with a tolerated code.
   Document run(Document request, std::initializer_list<std::int64_t> tolerated = {}, const char* database = nullptr);
   void throw_if_rejected(const std::optional<Rejection>& rejection) const;

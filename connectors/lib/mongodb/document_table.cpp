@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/mongodb/document_table.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+
+#include <sluice/base64.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/numbers.hpp>
+
+namespace sluice::mongodb {
+namespace {
+
+constexpr std::size_t kObjectIdDigits = 24;
+constexpr std::uint32_t kUuidBytes = 16;
+constexpr int kKeyNestingMax = 32;
+constexpr std::string_view kOpaqueKeyStart = R"({"$bson":")";
+constexpr std::string_view kOpaqueKeyEnd = R"("})";
+
+std::string_view as_text(const std::uint8_t* data, std::size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+bool spells_object_id(std::string_view text) {
+  return text.size() == kObjectIdDigits &&
+         std::ranges::all_of(text, [](char c) { return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'); });
+}
+
+// Some databases cannot store a control character in a key, and some ignore trailing spaces.
+bool is_own_key(std::string_view text) {
+  if (text.empty() || text.front() == '"' || text.front() == '{' || text.front() == '[' || text.back() == ' ') return false;
+  if (text == "true" || text == "false" || text == "null" || spells_object_id(text)) return false;
+  return std::ranges::none_of(text, [](unsigned char c) { return c < ' '; }) && is_utf8(text) &&
+         !values::split_number(text, values::NumberSyntax::kJson);
+}
+
+bool append_key_string(std::string_view text, std::string& out) {
+  if (!is_utf8(text) || text.find('\0') != std::string_view::npos) return false;
+  append_json_string(text, out);
+  return true;
+}
+
+bool append_key_double(double number, std::string& out) {
+  constexpr double kInt64End = 0x1p63;
+  if (number >= -kInt64End && number < kInt64End && number == std::trunc(number)) {
+    out += std::to_string(static_cast<std::int64_t>(number));
+  } else if (std::isfinite(number)) {
+    out += fmt::to_string(number);
+  } else {
+    out += fmt::format(R"({{"$numberDouble":"{}"}})", std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity");
+  }
+  return std::fpclassify(number) != FP_SUBNORMAL;
+}
+
+void append_key_decimal(const bson_decimal128_t& number, std::string& out) {
+  std::array<char, BSON_DECIMAL128_STRING> text{};
+  bson_decimal128_to_string(&number, text.data());
+  const std::optional<std::int64_t> whole = values::parse_integer(text.data());
+  out += whole ? std::to_string(*whole) : fmt::format(R"({{"$numberDecimal":"{}"}})", text.data());
+}
+
+bool append_key_binary(const bson_value_t& value, std::string& out) {
+  const auto& binary = value.value.v_binary;
+  const std::string_view bytes = as_text(binary.data, binary.data_len);
+  if (binary.subtype == BSON_SUBTYPE_UUID && binary.data_len == kUuidBytes) {
+    std::string digits;
+    values::append_hex(bytes, digits);
+    for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) digits.insert(hyphen, 1, '-');
+    out += fmt::format(R"({{"$uuid":"{}"}})", digits);
+  } else {
+    out +=
+        fmt::format(R"({{"$binary":{{"base64":"{}","subType":"{:02x}"}}}})", base64_encode(bytes), static_cast<unsigned>(binary.subtype));
+  }
+  return !bytes.empty() && binary.subtype != BSON_SUBTYPE_BINARY_DEPRECATED;
+}
+
+bool append_key_json(const bson_value_t& value, int depth, std::string& out);
+
+bool append_key_members(const bson_value_t& value, int depth, std::string& out) {
+  const bool is_array = value.value_type == BSON_TYPE_ARRAY;
+  bson_iter_t member;
+  if (depth > kKeyNestingMax || !bson_iter_init_from_data(&member, value.value.v_doc.data, value.value.v_doc.data_len)) return false;
+  out += is_array ? '[' : '{';
+  for (const std::size_t start = out.size(); bson_iter_next(&member);) {
+    if (out.size() > start) out += ',';
+    if (const std::string_view name = bson_iter_key(&member); !is_array) {
+      if (name.starts_with('$') || !append_key_string(name, out)) return false;
+      out += ':';
+    }
+    if (!append_key_json(*bson_iter_value(&member), depth + 1, out)) return false;
+  }
+  out += is_array ? ']' : '}';
+  return member.err_off == 0;
+}
+
+// Appends Extended JSON. Returns false if the driver could not read the same value back.
+bool append_key_json(const bson_value_t& value, int depth, std::string& out) {
+  const auto& v = value.value;
+  switch (value.value_type) {
+    case BSON_TYPE_UTF8:
+      return append_key_string({v.v_utf8.str, v.v_utf8.len}, out);
+    case BSON_TYPE_DOUBLE:
+      return append_key_double(v.v_double, out);
+    case BSON_TYPE_BINARY:
+      return append_key_binary(value, out);
+    case BSON_TYPE_DOCUMENT:
+    case BSON_TYPE_ARRAY:
+      return append_key_members(value, depth, out);
+    case BSON_TYPE_INT32:
+    case BSON_TYPE_INT64:
+      out += std::to_string(value.value_type == BSON_TYPE_INT32 ? v.v_int32 : v.v_int64);
+      return true;
+    case BSON_TYPE_DECIMAL128:
+      append_key_decimal(v.v_decimal128, out);
+      return true;
+    case BSON_TYPE_OID:
+      values::append_hex(as_text(v.v_oid.bytes, sizeof v.v_oid.bytes), out += R"({"$oid":")");
+      out += R"("})";
+      return true;
+    case BSON_TYPE_DATE_TIME:
+      out += fmt::format(R"({{"$date":{{"$numberLong":"{}"}}}})", v.v_datetime);
+      return true;
+    case BSON_TYPE_BOOL:
+      out += v.v_bool ? "true" : "false";
+      return true;
+    case BSON_TYPE_NULL:
+      out += "null";
+      return true;
+    default:
+      return false;
+  }
+}
+
+std::string id_document(const bson_value_t& id) {
+  bson_t document;
+  bson_init(&document);
+  bson_append_value(&document, "_id", -1, &id);
+  std::string bytes(as_text(bson_get_data(&document), document.len));
+  bson_destroy(&document);
+  return bytes;
+}
+
+// Returns an empty string if the key cannot be parsed.
+std::string parse_key(std::string_view key) {
+  bson_value_t id{};
+  if (spells_object_id(key)) {
+    id.value_type = BSON_TYPE_OID;
+    bson_oid_init_from_string(&id.value.v_oid, std::string(key).c_str());
+    return id_document(id);
+  }
+  if (is_own_key(key)) {
+    id.value_type = BSON_TYPE_UTF8;
+    id.value.v_utf8.str = const_cast<char*>(key.data());
+    id.value.v_utf8.len = static_cast<std::uint32_t>(key.size());
+    return id_document(id);
+  }
+  if (key.starts_with(kOpaqueKeyStart)) {
+    key.remove_prefix(kOpaqueKeyStart.size());
+    return base64_decode(key.substr(0, key.find('"'))).value_or("");
+  }
+  const std::string json = fmt::format(R"({{"_id":{}}})", key);
+  bson_t* const parsed = bson_new_from_json(reinterpret_cast<const std::uint8_t*>(json.data()), std::ssize(json), nullptr);
+  if (parsed == nullptr) return "";
+  std::string bytes(as_text(bson_get_data(parsed), parsed->len));
+  bson_destroy(parsed);
+  return bytes;
+}
+
+}  // namespace
+
+std::string key_of_id(const bson_value_t& id) {
+  std::string key;
+  if (id.value_type == BSON_TYPE_OID) {
+    values::append_hex(as_text(id.value.v_oid.bytes, sizeof id.value.v_oid.bytes), key);
+  } else if (id.value_type == BSON_TYPE_UTF8 && is_own_key({id.value.v_utf8.str, id.value.v_utf8.len})) {
+    key.assign(id.value.v_utf8.str, id.value.v_utf8.len);
+  } else if (!append_key_json(id, 0, key)) {
+    key.assign(kOpaqueKeyStart).append(base64_encode(id_document(id))).append(kOpaqueKeyEnd);
+  }
+  return key;
+}
+
+std::optional<std::string> id_of_key(std::string_view key) {
+  std::string bytes = parse_key(key);
+  bson_t document;
+  bson_iter_t id;
+  if (!bson_init_static(&document, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size()) ||
+      !bson_iter_init_find(&id, &document, "_id") || key_of_id(*bson_iter_value(&id)) != key) {
+    return std::nullopt;
+  }
+  return bytes;
+}
+
+}  // namespace sluice::mongodb

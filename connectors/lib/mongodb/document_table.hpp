@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+// The table that stands for a collection in change events. docs/internals/change-protocol.md specifies its columns and keys.
+#pragma once
+
+#include <bson/bson.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace sluice::mongodb {
+
+inline constexpr std::string_view kKeyColumn = "_id";
+inline constexpr std::string_view kJsonColumn = "doc";
+// Replaces kJsonColumn for a MongoDB target. It holds the document's BSON in base64.
+inline constexpr std::string_view kBsonColumn = "_sluice_bson";
+
+// Returns the key of an `_id`, as UTF-8 text that is never empty. Ids that MongoDB tells apart get different keys. A whole number has the
+// same key in every numeric type, because a replacement can change that type.
+[[nodiscard]] std::string key_of_id(const bson_value_t& id);
+// Returns the BSON of {_id: value}, or nothing if key_of_id() gives this text for no value.
+[[nodiscard]] std::optional<std::string> id_of_key(std::string_view key);
+
+}  // namespace sluice::mongodb
