@@ -43,7 +43,11 @@ def edition_2_rules(declaration):
     rules = {name: declaration.get(name) for name in ("when", "produces", "topics", "unique_names", "key_setting", "offers", "accepts")}
     rules["offers"] = {name: offer for name, offer in declaration.get("offers", {}).items() if name != "events"}  # wanted from edition 3 on
     rules["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= 2]
-    rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()}
+    rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()
+                         if variant.get("tables_edition", 2) <= 2}
+    for acceptance in (rules["accepts"] or {}).values():
+        if "bson" in acceptance.get("wants", []):  # only such a later variant offers it
+            acceptance["wants"].remove("bson")
     return {name: value for name, value in rules.items() if value}
 
 

@@ -69,6 +69,8 @@ class DeclarationReader {
     if (root.contains("produces")) out.produces = kind_named(text(root, "produces"));
     out.topics = text(root, "topics");
     out.key_setting = text(root, "key_setting");
+    if (const json::value edition = take(root, "tables_edition", json::kind::int64); edition.is_int64())
+      out.tables_edition = edition.get_int64();
     if (root.contains("origin")) out.origin = texts(root, "origin");
     out.acknowledges = take(root, "acknowledges", json::kind::bool_) == true;
     json::object tables = table(root, "tables");

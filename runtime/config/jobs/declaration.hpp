@@ -104,7 +104,8 @@ struct JobDeclaration {
   std::vector<JobDefaults> defaults{};
   JobUrl url{};
   std::vector<std::string> variants{};
-  boost::json::object when{};  // of a variant: the plugin settings that select it in a job file
+  boost::json::object when{};       // of a variant: the plugin settings that select it in a job file
+  std::int64_t tables_edition = 0;  // of a source's variant: the first edition whose jobs choose it for a sink that stores tables
 };
 
 // The offer through which a change source and a sink form a mirror.

@@ -12,6 +12,7 @@
 #include "runtime/config/jobs/event_plan.hpp"
 #include "runtime/config/jobs/planner.hpp"
 #include "runtime/config/jobs/several_sources.hpp"
+#include "runtime/config/jobs/table_variant.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -149,6 +150,13 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     }
   }
   if (has_errors(findings)) return std::nullopt;
+  const auto variant = choose_table_variant(spec, job.edition, spec.source.settings);
+  if (!variant) {
+    findings.push_back(error_at(job.origin, variant.error().message()));
+    return std::nullopt;
+  }
+  if (!variant->warning.empty())
+    findings.push_back({.severity = Severity::kWarning, .origin = job.ends.front().table.origin, .message = variant->warning});
 
   // postgres_cdc_source recognises both forms as derived names, and does not adopt an existing slot with them.
   spec.source.unique_suffix = job.ends.front().name == "source" ? "" : spec.source.unique_suffix + "_source";
@@ -175,7 +183,8 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     }
   }
   out.routes_tables = plan->routes_tables;
-  out.sources.push_back({plan->fixed_settings, spec.source.settings, !spec.source.declaration.unique_names.empty()});
+  out.sources.push_back(
+      {plan->fixed_settings, spec.source.settings, !spec.source.declaration.unique_names.empty(), variant->other_settings});
   return has_errors(findings) ? std::nullopt : std::optional(std::move(out));
 }
 

@@ -15,9 +15,10 @@
 namespace sluice::config {
 
 struct ExpandedSource {
-  boost::json::object fixed_settings{};   // see PlannedJob
-  boost::json::object source_settings{};  // the plugin settings that the user wrote
-  bool holds_server_objects = false;      // the source creates something at its server, such as a replication slot
+  boost::json::object fixed_settings{};    // see PlannedJob
+  boost::json::object source_settings{};   // the plugin settings that the user wrote
+  bool holds_server_objects = false;       // the source creates something at its server, such as a replication slot
+  boost::json::object implied_settings{};  // the values of fixed settings that a plan does not list
 };
 
 // Both lists have the order of JobFile::ends.

@@ -96,8 +96,12 @@ void warn_of_server_objects(const JobFile& job, const std::string& name, const j
 void review_source_edit(const JobFile::End& source, const ExpandedSource& expanded, const json::object& before,
                         std::vector<Finding>& findings) {
   const Origin& origin = source.table.origin;
-  for (const auto& old : object_at(before, "fixed_settings")) {
-    const json::value* const value = expanded.fixed_settings.if_contains(old.key());
+  json::object earlier = expanded.implied_settings;
+  json::object now = expanded.implied_settings;
+  merge_patch(earlier, object_at(before, "fixed_settings"));
+  merge_patch(now, expanded.fixed_settings);
+  for (const auto& old : earlier) {
+    const json::value* const value = now.if_contains(old.key());
     if (value == nullptr || *value == old.value()) continue;
     const std::string kept = fmt::format("`{} = {}`", std::string_view(old.key()), json::serialize(old.value()));
     const std::string changed = fmt::format("`{} = {}`", std::string_view(old.key()), json::serialize(*value));

@@ -266,7 +266,27 @@ void name_tables_by_record(PlannedSink& sink, const json::object& chosen, const 
   }
 }
 
+// No other sink can read the documents of this offer, and without it they would lose their types.
+Result<void> check_bson_offer(const JobMember& source, const std::vector<SinkTerms>& terms) {
+  constexpr std::string_view kBsonOffer = "bson";
+  const auto wants_bson = [&](const SinkTerms& sink) { return sink.wants(kBsonOffer); };
+  if (std::ranges::none_of(terms, wants_bson) || std::ranges::all_of(terms, wants_bson)) return {};
+  for (const auto& setting : settings_of(source.declaration.offers.find(kBsonOffer)->second.file)) {
+    if (source.settings.contains(setting.key())) continue;
+    return fail(
+        sluice::Errc::kInvalidArgument,
+        fmt::format("one sink stores the documents as BSON, which the others cannot read; move it to a job of its own, or set `{} = "
+                    "false` in the source to give every sink JSON",
+                    std::string_view(setting.key())));
+  }
+  return {};
+}
+
 }  // namespace
+
+bool takes_changes(const JobMember& source, const JobMember& sink) {
+  return accepted_kind(source, sink, RecordKind::kChanges).value_or(RecordKind::kBytes) == RecordKind::kChanges;
+}
 
 Result<PlannedJob> plan_connectors(const JobSpec& job) {
   const JobMember source = adapt_to_settings(job.source);
@@ -277,8 +297,10 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
     SLUICE_TRY(SinkTerms further, agree_terms(source, job.sinks[i], layout));
     terms.push_back(std::move(further));
   }
+  SLUICE_CHECK(check_bson_offer(source, terms));
 
   PlannedJob plan{.source = starting_source_file(job), .routes_tables = !source.declaration.topics.empty(), .fixed_settings = layout};
+  if (source.declaration.tables_edition > 0) merge_patch(plan.fixed_settings, source.declaration.when);
   std::string one_topic_offer;
   std::string table_name;
   for (const std::string& name : choose_offers(source, terms, layout)) {

@@ -46,6 +46,8 @@ struct PlannedJob {
   boost::json::object fixed_settings{};
 };
 
+// Whether the sink, with its settings, would take change events as such.
+[[nodiscard]] bool takes_changes(const JobMember& source, const JobMember& sink);
 // Fails with the reason if a sink cannot take the source's records. It does no I/O.
 [[nodiscard]] Result<PlannedJob> plan_connectors(const JobSpec& job);
 

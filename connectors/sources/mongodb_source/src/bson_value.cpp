@@ -44,11 +44,7 @@ bool BsonValue::enter(bson_iter_t& at) const {
 
 std::vector<BsonValue> BsonValue::members() const {
   std::vector<BsonValue> found;
-  if (bytes().empty()) return found;
-  bson_iter_t at;
-  const bool is_open = enter(at);
-  while (is_open && bson_iter_next(&at)) found.push_back(BsonValue(at));
-  if (!is_open || at.err_off != 0) throw ConnectorError("mongodb.server", "the server sent a corrupt BSON document");
+  for_each_member([&](const BsonValue& member) { found.push_back(member); });
   return found;
 }
 

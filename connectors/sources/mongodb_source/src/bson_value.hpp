@@ -39,6 +39,15 @@ class BsonValue {
   [[nodiscard]] std::string_view bytes() const;
   // The members of a document or array. Throws ConnectorError if it is corrupt.
   [[nodiscard]] std::vector<BsonValue> members() const;
+  // Calls `visit` for each of those members.
+  template <typename Visit>
+  void for_each_member(const Visit& visit) const {
+    if (bytes().empty()) return;
+    bson_iter_t at;
+    const bool is_open = enter(at);
+    while (is_open && bson_iter_next(&at)) visit(BsonValue(at));
+    if (!is_open || at.err_off != 0) throw ConnectorError("mongodb.server", "the server sent a corrupt BSON document");
+  }
   [[nodiscard]] BsonValue operator[](const char* name) const;
   // Returns the document {name: value}. The value must exist.
   [[nodiscard]] Bson wrapped(const char* name) const;

@@ -24,31 +24,17 @@ Bson aggregate(const std::string& collection, const std::vector<Bson>& stages) {
 }  // namespace
 
 std::int64_t Deployment::time() {
-  return BsonValue(session_->command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
+  return session_->time();
 }
 
 std::vector<Position::Copy> Deployment::list(const std::string& database, const std::string& name) {
-  const Bson wanted(name.empty() ? bson_new() : BCON_NEW("name", BCON_UTF8(name.c_str())));
-  const auto request = [&](bool only_names) {
-    return Bson(BCON_NEW("listCollections", BCON_INT32(1), "filter", BCON_DOCUMENT(wanted.get()), "nameOnly", BCON_BOOL(only_names),
-                         "authorizedCollections", BCON_BOOL(only_names)));
-  };
-  Cursor cursor = [&] {
-    try {
-      return Cursor(*session_, database, request(false));
-    } catch (const Unauthorized&) {
-      return Cursor(*session_, database, request(true));  // the user may read only single collections
-    }
-  }();
   std::vector<Position::Copy> found;
-  while (!cursor.has_ended()) {
-    for (const BsonValue& entry : cursor.next()) {
-      if (entry["type"].text() != "collection") continue;
-      const BsonValue uuid = entry["info"]["uuid"];
-      found.push_back({{database, std::string(entry["name"].text())}, uuid.exists() ? extended_json(uuid, JsonFormat::kSimplified) : ""});
-      std::erase(found.back().uuid, '"');
-    }
-  }
+  session_->list(database, name, [&](const BsonValue& entry) {
+    if (entry["type"].text() != "collection") return;
+    const BsonValue uuid = entry["info"]["uuid"];
+    found.push_back({{database, std::string(entry["name"].text())}, uuid.exists() ? extended_json(uuid, JsonFormat::kSimplified) : ""});
+    std::erase(found.back().uuid, '"');
+  });
   std::ranges::sort(found, {}, [](const Position::Copy& copy) { return std::string_view(copy.collection.name); });
   return found;
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "extended_json.hpp"
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 #include <re2/re2.h>
 
+#include <algorithm>
 #include <atomic>
 #include <charconv>
 #include <chrono>
@@ -47,19 +49,24 @@ void append_character(std::string_view character, std::string& out) {
   }
 }
 
-std::string java_string(std::string_view text) {
-  std::string out = "\"";
-  while (!text.empty()) {
-    std::size_t size = 1;
-    if (const char c = text.front(); c >= ' ' && c <= '~' && c != '"' && c != '\\') {
-      out += c;
-    } else {
-      size = utf8_character_bytes(text);
-      append_character(size == 0 ? "\xEF\xBF\xBD" : text.substr(0, size), out);
-    }
+void append_java_string(std::string_view text, std::string& out) {
+  out += '"';
+  while (true) {
+    const auto* const special = std::ranges::find_if(text, [](char c) { return c < ' ' || c > '~' || c == '"' || c == '\\'; });
+    const auto plain = static_cast<std::size_t>(special - text.begin());
+    out.append(text.data(), plain);
+    text.remove_prefix(plain);
+    if (text.empty()) break;
+    const std::size_t size = utf8_character_bytes(text);
+    append_character(size == 0 ? "\xEF\xBF\xBD" : text.substr(0, size), out);
     text.remove_prefix(std::max<std::size_t>(size, 1));
   }
   out += '"';
+}
+
+std::string java_string(std::string_view text) {
+  std::string out;
+  append_java_string(text, out);
   return out;
 }
 
@@ -79,7 +86,7 @@ std::string iso_instant(std::int64_t unix_ms) {
   const std::int64_t ms = ((unix_ms % kDayMs) + kDayMs) % kDayMs;
   std::string text;
   values::append_finite_date((unix_ms / kDayMs) - (unix_ms % kDayMs < 0 ? 1 : 0), text);
-  text += fmt::format("T{:02}:{:02}:{:02}.{:03}", ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
+  text += fmt::format(FMT_COMPILE("T{:02}:{:02}:{:02}.{:03}"), ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
   while (text.back() == '0') text.pop_back();
   if (text.back() == '.') text.pop_back();
   return text + 'Z';
@@ -111,7 +118,9 @@ struct ExtendedJsonWriter {
   }
 
   [[nodiscard]] std::string object_id(const bson_oid_t& id) const {
-    return typed_text("$oid", fmt::format("{:02x}", fmt::join(id.bytes, "")));
+    std::array<char, (2 * sizeof id.bytes) + 1> digits{};
+    bson_oid_to_string(&id, digits.data());
+    return typed_text("$oid", digits.data());
   }
 
   [[nodiscard]] std::string decimal(const bson_decimal128_t& value) const {
@@ -145,26 +154,29 @@ struct ExtendedJsonWriter {
     return format == JsonFormat::kCanonical ? tagged("$dbPointer", reference) : reference;
   }
 
-  [[nodiscard]] std::string container(const BsonValue& value, int depth) const {
-    if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
-    std::string out = value.is_document() ? "{" : "[";
-    for (const BsonValue& member : value.members()) {
-      if (out.size() > 1) out += comma;
-      if (value.is_document()) out.append(java_string(member.name())).append(": ");
-      out += json(member, depth + 1);
+  void append(const BsonValue& value, int depth, std::string& out) const {
+    const bson_type_t type = value.raw().value_type;
+    if (type == BSON_TYPE_UTF8) return append_java_string(value.text(), out);
+    if (type != BSON_TYPE_DOCUMENT && type != BSON_TYPE_ARRAY) {
+      out += scalar(value, depth);
+      return;
     }
+    if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
+    out += value.is_document() ? '{' : '[';
+    value.for_each_member([&, start = out.size()](const BsonValue& member) {
+      if (out.size() > start) out += comma;
+      if (value.is_document()) {
+        append_java_string(member.name(), out);
+        out += ": ";
+      }
+      append(member, depth + 1, out);
+    });
     out += value.is_document() ? '}' : ']';
-    return out;
   }
 
-  [[nodiscard]] std::string json(const BsonValue& value, int depth) const {
+  [[nodiscard]] std::string scalar(const BsonValue& value, int depth) const {
     const auto& v = value.raw().value;
     switch (value.raw().value_type) {
-      case BSON_TYPE_DOCUMENT:
-      case BSON_TYPE_ARRAY:
-        return container(value, depth);
-      case BSON_TYPE_UTF8:
-        return java_string(value.text());
       case BSON_TYPE_BOOL:
         return v.v_bool ? "true" : "false";
       case BSON_TYPE_INT32:
@@ -193,7 +205,9 @@ struct ExtendedJsonWriter {
         return tagged("$code", java_string({v.v_code.code, v.v_code.code_len}));
       case BSON_TYPE_CODEWSCOPE: {
         const BsonValue scope(std::string_view(reinterpret_cast<const char*>(v.v_codewscope.scope_data), v.v_codewscope.scope_len));
-        return pair({"$code", java_string({v.v_codewscope.code, v.v_codewscope.code_len})}, {"$scope", container(scope, depth)});
+        std::string variables;
+        append(scope, depth, variables);
+        return pair({"$code", java_string({v.v_codewscope.code, v.v_codewscope.code_len})}, {"$scope", variables});
       }
       case BSON_TYPE_UNDEFINED:
         return tagged("$undefined", "true");
@@ -210,7 +224,13 @@ struct ExtendedJsonWriter {
 }  // namespace
 
 std::string extended_json(const BsonValue& value, JsonFormat format, std::string_view comma) {
-  return ExtendedJsonWriter{format, comma}.json(value, 0);
+  std::string out;
+  append_extended_json(value, format, comma, out);
+  return out;
+}
+
+void append_extended_json(const BsonValue& value, JsonFormat format, std::string_view comma, std::string& out) {
+  ExtendedJsonWriter{format, comma}.append(value, 0, out);
 }
 
 }  // namespace sluice::mongodb_source

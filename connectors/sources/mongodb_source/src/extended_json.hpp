@@ -21,5 +21,6 @@ constexpr auto enum_names(JsonFormat /*tag*/) {
 
 // A byte that is not UTF-8 becomes U+FFFD. Throws ConnectorError if the BSON is corrupt.
 [[nodiscard]] std::string extended_json(const BsonValue& value, JsonFormat format, std::string_view comma = ", ");
+void append_extended_json(const BsonValue& value, JsonFormat format, std::string_view comma, std::string& out);
 
 }  // namespace sluice::mongodb_source

@@ -28,6 +28,7 @@ void MongodbSource::with_server(const std::function<void()>& work) {
 }
 
 void MongodbSource::open(std::optional<std::string_view> state) {
+  if (settings_.sends_tables()) return tables_.emplace(settings_, context_).open(state);
   if (state) position_ = Position::decode(*state);
   if (position_.name != settings_.position_name) {
     if (state) context_.log(LogLevel::kWarn, "position_name has changed, so the source discards its position and starts over");
@@ -54,7 +55,9 @@ void MongodbSource::start() {
   queue([first = std::move(first)](Position& position) { position = first; });
 }
 
-void MongodbSource::poll(const PollRequest& /*request*/, SourceWriter& writer) {
+void MongodbSource::poll(const PollRequest& request, SourceWriter& writer) {
+  if (tables_) return tables_->poll(request, writer);
+  if (request.draining || awaits_result_) return;
   if (steps_.empty() && !queue_heartbeat()) read();
   sent_position_ = position_;
   sent_steps_ = 0;
@@ -75,11 +78,15 @@ void MongodbSource::poll(const PollRequest& /*request*/, SourceWriter& writer) {
     if (record.is_heartbeat) break;  // the position must not depend on the heartbeat topic
   }
   if (has_advanced) writer.checkpoint(sent_position_.encode());
+  awaits_result_ = writer.expects_result();
   context_.set_finished(is_idle_ && sent_position_.copies.empty() && sent_position_.has_reached(opened_at_));
   context_.wake();  // the server does the waiting
 }
 
 void MongodbSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
+  if (tables_) return tables_->on_result(result);
+  awaits_result_ = false;
+  context_.wake();
   if (result == BatchResult::kNacked) return;
   steps_.erase(steps_.begin(), steps_.begin() + static_cast<std::ptrdiff_t>(std::exchange(sent_steps_, 0)));
   position_ = sent_position_;
@@ -118,11 +125,11 @@ void MongodbSource::read_copy() {
   copy_.reset();
   if (const Collection& collection = position_.copies.front().collection; !server_->exists(position_.copies.front())) {
     const std::string name = collection.schema + '.' + collection.name;
-    context_.raise_condition({.code = "mongodb.copy_incomplete",
-                              .subject = name,
-                              .text = fmt::format("the collection {} was dropped or renamed before its copy ended", name),
-                              .hint = "If you need a renamed collection's documents, give the connector a new `key`. Otherwise run `sluice "
-                                      "connector acknowledge`."});
+    context_.raise_condition(
+        {.code = "mongodb.copy_incomplete",
+         .subject = name,
+         .text = fmt::format("the collection {} was dropped or renamed before its copy ended", name),
+         .hint = restart_hint(settings_, context_) + " If you do not need its documents, run `sluice connector acknowledge`."});
   }
   queue([](Position& position) {
     position.copies.pop_front();
@@ -197,8 +204,9 @@ void MongodbSource::queue_copies(const std::vector<debezium::Signal>& signals) {
 }
 
 std::string MongodbSource::act(const ActionRequest& request) {
+  if (request.name != debezium::kTopicSignals.name) return tables_ ? tables_->act(request) : TableSource::refuse_action();
   const auto topic = debezium::TopicSignals::parse(capture_, request.arguments);
-  if (topic.cursor.empty()) return debezium::TopicSignals::response(capture_, position_.signal_cursor);
+  if (topic.cursor.empty() || tables_) return debezium::TopicSignals::response(capture_, position_.signal_cursor);
   with_server([&] { queue_copies(topic.signals); });
   queue([cursor = topic.cursor](Position& position) { position.signal_cursor = cursor; });
   return "{}";

@@ -11,16 +11,22 @@
 #include "connectors/lib/debezium/signals.hpp"
 #include "deployment.hpp"
 #include "records.hpp"
+#include "tables/table_source.hpp"
 
 namespace sluice::mongodb_source {
 
 // Copies collections and follows a change stream. It reads the next batch only when the log has all of the previous one, so a new cursor
-// can always start at `position_`.
+// can always start at `position_`. The envelope `sluice` is left to a TableSource.
 class MongodbSource final : public Source {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{.id = "mongodb_source", .summary = "Reads a MongoDB change stream.", .can_wait = true};
-  static constexpr std::array<Action, 1> kActions{debezium::kTopicSignals};
+  static constexpr Descriptor kDescriptor{.id = "mongodb_source",
+                                          .summary = "Reads a MongoDB change stream.",
+                                          .max_batches_in_flight = 2,
+                                          .bulk = true,
+                                          .can_wait = true,
+                                          .drains = true};
+  static constexpr auto kActions = TableSource::actions_with(debezium::kTopicSignals);
 
   MongodbSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 
@@ -28,6 +34,9 @@ class MongodbSource final : public Source {
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;
   std::string act(const ActionRequest& request);
+  static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request) {
+    return TableSource::act_detached(settings, context, request);
+  }
 
  private:
   using Advance = std::function<void(Position&)>;
@@ -53,6 +62,7 @@ class MongodbSource final : public Source {
   Context& context_;
   const cdc::CaptureSettings capture_ = settings_.capture();
   debezium::Heartbeat heartbeat_{capture_, context_};
+  std::optional<TableSource> tables_;
   std::optional<Deployment> server_;
   std::optional<Cursor> changes_;
   std::optional<Cursor> copy_;
@@ -61,6 +71,7 @@ class MongodbSource final : public Source {
   Position position_;           // before `steps_`
   std::size_t sent_steps_ = 0;  // of the batch in flight
   Position sent_position_;
+  bool awaits_result_ = false;
   std::int64_t opened_at_ = 0;  // cluster time
   bool is_idle_ = false;
   std::uint64_t checkpoint_due_ns_ = 0;

@@ -14,7 +14,7 @@ namespace sluice::mongodb_source {
 Position Position::decode(std::string_view state) {
   const auto unreadable = [] {
     return FatalError("mongodb.position_lost", "the stored state is not a position of mongodb_source",
-                      {.hint = "Give the connector a new `key`."});
+                      {.hint = "If you changed `envelope`, change it back. To start over, run `sluice state reset`."});
   };
   JsonDocument document;
   JsonValue root;

@@ -9,7 +9,6 @@
 namespace sluice::mongodb_source {
 namespace {
 
-constexpr std::int32_t kBatchDocumentsMax = 1000;
 constexpr Duration kCancelledRequestWait{500};
 
 constexpr std::uint32_t kUnauthorized = 13;
@@ -21,6 +20,12 @@ constexpr std::uint32_t kObjectTooLarge = 10334;
 constexpr std::uint32_t kNotReplicated = 40573;
 
 }  // namespace
+
+// A mirror keeps its list of tables through a new `position_name`, so it still reports the collections that were dropped meanwhile.
+std::string restart_hint(const Settings& settings, const Context& context) {
+  if (settings.sends_tables()) return "To copy every collection again, set `position_name` to a new value.";
+  return fmt::format("To start over with a new copy, run `sluice state reset {}`.", context.connector_key());
+}
 
 void Session::retire(Session* session) {
   static std::mutex mutex;
@@ -59,6 +64,28 @@ Bson Session::command(const std::string& database, Bson request) {
   return std::move(reply_);
 }
 
+std::int64_t Session::time() {
+  return BsonValue(command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
+}
+
+void Session::list(const std::string& database, const std::string& name, const std::function<void(const BsonValue&)>& visit) {
+  const Bson wanted(name.empty() ? bson_new() : BCON_NEW("name", BCON_UTF8(name.c_str())));
+  const auto request = [&](bool only_names) {
+    return Bson(BCON_NEW("listCollections", BCON_INT32(1), "filter", BCON_DOCUMENT(wanted.get()), "nameOnly", BCON_BOOL(only_names),
+                         "authorizedCollections", BCON_BOOL(only_names)));
+  };
+  Cursor cursor = [&] {
+    try {
+      return Cursor(*this, database, request(false));
+    } catch (const Unauthorized&) {
+      return Cursor(*this, database, request(true));  // the user may read only single collections
+    }
+  }();
+  while (!cursor.has_ended()) {
+    for (const BsonValue& entry : cursor.next()) visit(entry);
+  }
+}
+
 void Session::throw_error() const {
   if (error_.domain == MONGOC_ERROR_STREAM && BsonValue(request_)["getMore"].exists()) {
     throw ConnectorError("mongodb.connection", error_.message,
@@ -77,12 +104,12 @@ void Session::throw_error() const {
                            {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});
     case kChangeStreamHistoryLost:
       throw FatalError("mongodb.position_lost", "the oplog no longer has the changes after the stored position: " + text,
-                       {.hint = "Enlarge the oplog. To start over without those changes, give the connector a new `key`."});
+                       {.hint = "Enlarge the oplog. " + restart_hint_});
     case kInvalidResumeToken:
     case kChangeStreamFatalError:
-      throw FatalError("mongodb.position_lost", "the change stream cannot continue from the stored position: " + text,
-                       {.hint = "A pipeline must keep each event's _id. If you changed the server or the filters, change them back, or "
-                                "give the connector a new `key`."});
+      throw FatalError(
+          "mongodb.position_lost", "the change stream cannot continue from the stored position: " + text,
+          {.hint = "If you changed the server or the filters, change them back. A pipeline must keep each event's _id. " + restart_hint_});
     case kObjectTooLarge:
       throw FatalError(
           "mongodb.event_too_large", "a change event exceeds MongoDB's limit of 16 MiB: " + text,
@@ -97,11 +124,10 @@ std::pair<std::string, std::string> Cursor::database_and_collection() const {
   return {name.substr(0, name.find('.')), name.substr(name.find('.') + 1)};
 }
 
-std::vector<BsonValue> Cursor::next(Duration wait) {
+std::vector<BsonValue> Cursor::next(Duration wait, std::int32_t documents_max) {
   if (std::exchange(is_first_, false)) return field("firstBatch").members();
   const auto [database, collection] = database_and_collection();
-  Bson request(
-      BCON_NEW("getMore", BCON_INT64(id()), "collection", BCON_UTF8(collection.c_str()), "batchSize", BCON_INT32(kBatchDocumentsMax)));
+  Bson request(BCON_NEW("getMore", BCON_INT64(id()), "collection", BCON_UTF8(collection.c_str()), "batchSize", BCON_INT32(documents_max)));
   if (wait > Duration(0)) bson_append_int64(request.get(), "maxTimeMS", -1, wait.count());
   reply_ = session_.command(database, std::move(request));
   return field("nextBatch").members();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <string>
 
 #include "settings.hpp"
@@ -18,10 +19,14 @@ class Unauthorized : public ConnectorError {
   using ConnectorError::ConnectorError;
 };
 
+// The sentence that tells how to discard the stored position.
+[[nodiscard]] std::string restart_hint(const Settings& settings, const Context& context);
+
 // Sends commands in one session to one server, as cursors require. After any exception but Unauthorized, it may only be destroyed.
 class Session {
  public:
-  Session(const Settings& settings, const Context& context) : connection_(settings.uri(), settings.tls, context) {}
+  Session(const Settings& settings, const Context& context)
+      : restart_hint_(restart_hint(settings, context)), connection_(settings.uri(), settings.tls, context) {}
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
   ~Session() { connection_.wait(); }
@@ -32,11 +37,16 @@ class Session {
 
   // Throws FatalError if a change stream can never continue, and otherwise ConnectorError or CancelledError.
   Bson command(const std::string& database, Bson request);
+  // The cluster time of the server's latest write. A standalone server has none, and gives 0.
+  [[nodiscard]] std::int64_t time();
+  // Visits each entry of listCollections. An empty `name` lists all. An entry has no UUID if the user may not see it.
+  void list(const std::string& database, const std::string& name, const std::function<void(const BsonValue&)>& visit);
 
  private:
   [[nodiscard]] bool begin();
   [[noreturn]] void throw_error() const;
 
+  const std::string restart_hint_;
   mongodb::Connection connection_;
   std::unique_ptr<mongoc_client_session_t, mongodb::Destroy<mongoc_client_session_destroy>> session_;
   Bson options_;  // name the session and the server
@@ -52,7 +62,7 @@ class Cursor {
       : session_(session), reply_(session.command(database, std::move(request))) {}
 
   // `wait` is only for a change stream.
-  [[nodiscard]] std::vector<BsonValue> next(Duration wait = {});
+  [[nodiscard]] std::vector<BsonValue> next(Duration wait = {}, std::int32_t documents_max = 1000);
   [[nodiscard]] bool is_unread() const { return is_first_; }
   // Whether next() has returned the last batch.
   [[nodiscard]] bool has_ended() const { return !is_first_ && id() == 0; }

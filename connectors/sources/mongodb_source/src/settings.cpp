@@ -5,6 +5,7 @@
 #include <sluice/topic_name.hpp>
 
 #include "collection_filter.hpp"
+#include "tables/table_settings.hpp"
 
 namespace sluice::mongodb_source {
 
@@ -30,18 +31,22 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("username", &Settings::username, "", "User name. Overrides the one in `url`.");
   b.optional("password", &Settings::password, Secret(), "Password. Overrides the one in `url`.");
   b.optional("auth_source", &Settings::auth_source, "", "Database that defines the user. Overrides `authSource` in `url`.");
-  b.optional("database", &Settings::database, "", {.max = 63}, "Database to read. Empty reads all but `admin`, `config` and `local`.");
+  b.optional("database", &Settings::database, "", {.max = 63},
+             "Database to read. A mirror defaults to the one in `url`. Otherwise, empty reads all but `admin`, `config` and `local`.");
   b.optional("collection", &Settings::collection, "", {.max = 255}, "Collection to read. Empty reads all of the database.");
+  bind_table_settings(b);
   b.optional("pipeline", &Settings::pipeline, "[]", {.max = 1 << 20},
              "Aggregation stages that filter or change the events, as an array in Extended JSON.");
   b.optional("snapshot", &Settings::snapshot, true, "On the first run, copy the existing documents before the changes.");
   b.optional("full_document", &Settings::full_document, Image::kLookup, "How an update's event gets the whole document.");
   b.optional("pre_image", &Settings::pre_image, Image::kOff,
              "Whether an event has the document from before the change. It cannot be `lookup`.");
-  b.optional("envelope", &Settings::envelope, Envelope::kChange, "Write MongoDB's change event, only its document, or Debezium's event.");
+  b.optional("envelope", &Settings::envelope, Envelope::kChange,
+             "Write MongoDB's change event, only its document, Debezium's event, or the rows of a mirror. A job with a table sink chooses "
+             "`sluice`.");
   b.optional("json_format", &Settings::json_format, JsonFormat::kRelaxed,
-             "How JSON represents BSON's types. Debezium's envelope ignores it.");
-  b.optional("tombstones", &Settings::tombstones, true, "Write a tombstone for each delete, with the envelopes `document` and `debezium`.");
+             "How JSON represents BSON's types. A job's mirror defaults to `simplified`. Debezium's envelope ignores it.");
+  b.optional("tombstones", &Settings::tombstones, true, "Write a tombstone for each delete, except with the envelope `change`.");
   b.optional("route_by_collection", &Settings::route_by_collection, false, "Write each collection to a topic named `DATABASE.COLLECTION`.");
   b.optional("connect_schemas", &Settings::connect_schemas, false, "Wrap keys and values in Kafka Connect's `schema` and `payload`.");
   b.optional("topic_prefix", &Settings::topic_prefix, "",
@@ -65,7 +70,8 @@ void Settings::validate() const {
     throw ConfigError("/database", R"(a database name has no space or any of /\."$)");
   if (collection.find_first_of("$\0"sv) != std::string::npos)
     throw ConfigError("/collection", "a collection's name cannot contain $ or NUL");
-  if (database.empty() && !collection.empty()) throw ConfigError("/collection", "`collection` needs `database`");
+  validate_table_settings(*this);
+  if (database.empty() && !collection.empty() && !sends_tables()) throw ConfigError("/collection", "`collection` needs `database`");
   if (pre_image == Image::kLookup)
     throw ConfigError("/pre_image", "an earlier document cannot be looked up", "Use when_available or required.");
   if (envelope == Envelope::kDocument && full_document != Image::kLookup && full_document != Image::kRequired)

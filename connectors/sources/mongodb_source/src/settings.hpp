@@ -11,10 +11,10 @@
 
 namespace sluice::mongodb_source {
 
-enum class Envelope : std::uint8_t { kChange, kDocument, kDebezium };
+enum class Envelope : std::uint8_t { kChange, kDocument, kDebezium, kSluice };
 constexpr auto enum_names(Envelope /*tag*/) {
   return std::to_array<EnumName<Envelope>>(
-      {{"change", Envelope::kChange}, {"document", Envelope::kDocument}, {"debezium", Envelope::kDebezium}});
+      {{"change", Envelope::kChange}, {"document", Envelope::kDocument}, {"debezium", Envelope::kDebezium}, {"sluice", Envelope::kSluice}});
 }
 
 // Where an event's copy of the whole document comes from.
@@ -44,6 +44,11 @@ struct Settings {
   std::string auth_source;
   std::string database;
   std::string collection;
+  std::vector<std::string> tables;
+  std::vector<std::string> exclude_tables;
+  bool snapshot_only = false;
+  bool split_events = false;
+  bool raw_bson = false;
   std::string pipeline;
   bool snapshot = true;
   Image full_document = Image::kLookup;
@@ -65,6 +70,7 @@ struct Settings {
   void validate() const;
 
   [[nodiscard]] bool is_debezium() const { return envelope == Envelope::kDebezium; }
+  [[nodiscard]] bool sends_tables() const { return envelope == Envelope::kSluice; }
   // These two throw ConfigError.
   [[nodiscard]] mongodb::Uri uri() const;
   [[nodiscard]] std::vector<Bson> stages() const;

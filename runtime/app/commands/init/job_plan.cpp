@@ -14,6 +14,7 @@
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/jobs/planner.hpp"
+#include "runtime/config/jobs/table_variant.hpp"
 #include "runtime/config/tree_json.hpp"
 #include "runtime/config/urls/url_setting.hpp"
 
@@ -165,6 +166,7 @@ Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request) {
   if (request.unique_name.empty()) request.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
   config::JobSpec job{.source = source.member, .sinks = {sink.member}, .topic = topic, .unique_name = request.unique_name};
   if (!request.job_name.empty()) job.source.base = job.sinks.front().base = json::object();
+  SLUICE_CHECK(config::choose_table_variant(job, request.edition, request.source.plugin_config));
   SLUICE_TRY(const config::PlannedJob planned, config::plan_connectors(job));
 
   JobPlan plan{.source_key = source.member.key, .sink_key = sink.member.key};

@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "capture_state.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include <sluice/base64.hpp>
+#include <sluice/change/table_info.hpp>
+#include <sluice/json_document.hpp>
+
+#include "bson_value.hpp"
+
+namespace sluice::mongodb_source {
+
+void CaptureState::edit_tables(const std::function<void(Tables&)>& edit) {
+  Shared edited{.tables = tables(), .encoded = {}};
+  edit(edited.tables);
+  for (const auto& [name, table] : edited.tables) {
+    fmt::format_to(std::back_inserter(edited.encoded), R"({}{}:{{"id":{},"version":{},"since":{},"phase":{}}})",
+                   edited.encoded.empty() ? "" : ",", cdc::json_quote(name), cdc::json_quote(table.id), table.version, table.since,
+                   static_cast<int>(table.phase));
+  }
+  shared_ = std::make_shared<const Shared>(std::move(edited));
+}
+
+std::string CaptureState::encode() const {
+  using cdc::json_quote;
+  return fmt::format(R"({{"generation":{},"layout":{},"position_name":{},"database":{},"resume_token":"{}","commit":{},)"
+                     R"("reading":{},"cursor":{},"rows":{},"collections":{{{}}}}})",
+                     json_quote(generation), json_quote(layout), json_quote(position_name), json_quote(database), base64_encode(token),
+                     commit, json_quote(reading), json_quote(cursor), rows, shared_->encoded);
+}
+
+CaptureState CaptureState::decode(std::string_view text) {
+  const auto foreign = [] {
+    return FatalError("mongodb.state", "the stored state is not the position of a MongoDB mirror",
+                      {.hint = "If you changed `envelope`, change it back. To start over, run `sluice state reset`."});
+  };
+  JsonDocument document;
+  JsonValue root;
+  try {
+    root = document.parse(text);
+  } catch (const RecordError&) {
+    throw foreign();
+  }
+  CaptureState state;
+  state.generation = root["generation"].text();
+  state.layout = root["layout"].text();
+  state.position_name = root["position_name"].text();
+  state.database = root["database"].text();
+  state.token = base64_decode(root["resume_token"].text()).value_or("");
+  state.commit = root["commit"].as_int64().value_or(0);
+  state.reading = root["reading"].text();
+  state.cursor = root["cursor"].text();
+  state.rows = static_cast<std::uint64_t>(root["rows"].as_int64().value_or(0));
+  state.edit_tables([&](Tables& tables) {
+    constexpr auto kIncomplete = static_cast<std::int64_t>(Table::Phase::kIncomplete);
+    for (const JsonValue table : root["collections"]) {
+      const std::int64_t phase = std::clamp<std::int64_t>(table["phase"].as_int64().value_or(kIncomplete), 0, kIncomplete);
+      tables[std::string(table.key())] = {.id = std::string(table["id"].text()),
+                                          .version = table["version"].as_int64().value_or(0),
+                                          .since = table["since"].as_int64().value_or(0),
+                                          .phase = static_cast<Table::Phase>(phase)};
+    }
+  });
+  const bool reads_unknown_table = !state.reading.empty() && !state.tables().contains(state.reading);
+  if (state.generation.empty() || !BsonValue(state.token)["_data"].exists() || reads_unknown_table) throw foreign();
+  return state;
+}
+
+}  // namespace sluice::mongodb_source
