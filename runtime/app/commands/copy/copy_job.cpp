@@ -13,6 +13,7 @@
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/export_job.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/mongodb_end.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/sqlite_address.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
@@ -101,6 +102,7 @@ std::string source_table_entry(const std::string& name, bool is_postgres) {
 }
 
 JobEnd database_source_end(const CopyJob& job) {
+  if (is_mongodb(job.source)) return mongodb_source_end(job);
   const bool is_postgres = job.source.kind == AddressKind::kPostgres;
   JobEnd end{.plugin = is_postgres ? "postgres_cdc_source" : "mysql_cdc_source", .plugin_config = job.source.settings};
   json::object& settings = end.plugin_config;
@@ -249,10 +251,12 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
     return fail(Errc::kInvalidArgument,
                 fmt::format("{} is read once, so it cannot have --follow, --save or further sources", spooled->shown));
   SLUICE_TRY(job.source, spooled ? Result<CopyAddress>(*spooled) : parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
-  if (job.source.is_declared())
-    return fail(Error(Errc::kInvalidArgument,
-                      "a source's URL must start with postgres://, mysql://, s3:// or http(s)://; `sluice init` connects other systems")
-                    .with("argument", "SOURCE"));
+  if (is_mongodb(job.source)) SLUICE_CHECK(check_mongodb_source(job));
+  if (job.source.is_declared() && !is_mongodb(job.source))
+    return fail(
+        Error(Errc::kInvalidArgument,
+              "a source's URL must start with postgres://, mysql://, mongodb://, s3:// or http(s)://; `sluice init` connects other systems")
+            .with("argument", "SOURCE"));
   SLUICE_TRY(job.destination, job.writes_standard_output() ? Result<CopyAddress>(standard_output_address())
                                                            : parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
   job.destination = as_sqlite_address(job.destination);
@@ -330,7 +334,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     out.source.plugin_config.emplace("defer_tables", true);
   stage_files(*this, attempt, out);
   if (source.is_database() && options.follow) return out;
-  if (source.is_database() && destination.is_sql() && attempt.replaces) out.source.plugin_config["snapshot_as_reload"] = true;
+  if (source.is_sql() && destination.is_sql() && attempt.replaces) out.source.plugin_config["snapshot_as_reload"] = true;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
   out.source.connector["streams"].emplace_array().emplace_back(

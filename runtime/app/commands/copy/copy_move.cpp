@@ -117,7 +117,7 @@ Result<void> CopyMove::check() {
 }
 
 Result<void> CopyMove::begin(const std::vector<CopiedTable>& tables) {
-  if (!job_.source.is_database() || !is_sql_server(job_.destination)) return {};
+  if (!is_sql_server(job_.source) || !is_sql_server(job_.destination)) return {};
   for (std::size_t i = 0; i < tables.size(); ++i) {
     if (!tables[i].exists) new_tables_.push_back(endpoints_.tables()[i]);
   }
@@ -294,7 +294,7 @@ void CopyMove::restore_suspended(bool validates, std::vector<std::string>& warni
 
 Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
   if (!job_.source.is_database() || !is_sql_server(job_.destination)) return {};
-  const std::unique_ptr<DatabaseMove> move = open();
+  const std::unique_ptr<DatabaseMove> move = is_sql_server(job_.source) ? open() : nullptr;
   if (!move) {
     restore_suspended(/*validates=*/true, warnings);
     return {};

@@ -101,6 +101,7 @@ std::string copy_hint(const CopyProblem& problem, const CopyJob& job, const Copy
   if (problem.code.ends_with(".unreadable"))
     return fmt::format("Correct the file, or describe it with {}--source-option KEY=VALUE.", takes_format ? "--format or " : "");
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
+  if (problem.code == "mongodb.position_lost") return "Enlarge the oplog, and copy it again with --fresh --replace.";
   if (problem.code == "postgres.triggers")
     return "Copy it again with --replace as the table's owner, or accept the effects with --destination-option fire_triggers=true.";
   if (problem.code == "mysql.triggers") return "Drop the trigger, copy it again with --replace, and then create the trigger.";

@@ -12,6 +12,7 @@
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
+#include "runtime/app/commands/copy/mongodb_end.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
@@ -203,19 +204,23 @@ Result<std::vector<CopiedTable>> CopyEndpoints::destination_tables(bool exact) {
   return tables;
 }
 
+// One plugin identifies both ends, because two addresses can lead to one database.
 Result<void> CopyEndpoints::check_databases_differ() {
-  if (job_.source.kind != job_.destination.kind || !job_.source.is_database()) return {};
-  // The sink's plugin identifies the source too, because two addresses can lead to one database.
-  config::ConnectorConfig at_source = sink_;
-  json::object login;
-  const json::value settings = json::parse(source_.plugin_config_json);
-  for (const char* key : {"connection", "host", "port", "database", "username", "password", "tls"}) {
-    if (const json::value* const value = settings.as_object().if_contains(key)) login[key] = *value;
-  }
-  at_source.plugin_config_json = json::serialize(login);
-  at_source.secrets = source_.secrets;
-  SLUICE_TRY(const json::value source, act(at_source, "source", "load_target", {{"step", "identify"}}));
-  SLUICE_TRY(const json::value destination, act_on_destination("identify"));
+  const bool is_between_mongodb = is_mongodb(job_.source) && is_mongodb(job_.destination);
+  if (!is_between_mongodb && (job_.source.kind != job_.destination.kind || !job_.source.is_sql())) return {};
+  const auto identify = [&](const config::ConnectorConfig& end, std::string_view side) {
+    config::ConnectorConfig connector = is_between_mongodb ? source_ : sink_;
+    json::object login = is_between_mongodb ? json::object{{"envelope", "sluice"}} : json::object();
+    const json::value settings = json::parse(end.plugin_config_json);
+    for (const char* key : {"connection", "url", "host", "port", "database", "username", "password", "auth_source", "tls"}) {
+      if (const json::value* const value = settings.as_object().if_contains(key)) login[key] = *value;
+    }
+    connector.plugin_config_json = json::serialize(login);
+    connector.secrets = end.secrets;
+    return act(connector, side, is_between_mongodb ? "identify" : "load_target", {{"step", "identify"}});
+  };
+  SLUICE_TRY(const json::value source, identify(source_, "source"));
+  SLUICE_TRY(const json::value destination, is_between_mongodb ? identify(sink_, "destination") : act_on_destination("identify"));
   if (source != destination) return {};
   return fail(Errc::kInvalidArgument, "the source and the destination are the same database");
 }

@@ -129,7 +129,7 @@ void apply_export(CopyJob& job) {
     source["tables"] = nullptr;
     source["query_name"] = name;
     if (job.source.kind == CopyAddress::Kind::kMysql) source["timeout"] = "24h";
-  } else if (job.source.is_database() && !options.tables.empty()) {
+  } else if (job.source.is_sql() && !options.tables.empty()) {
     source["views"] = true;
   }
 }
