@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A replica set of three members and a sharded cluster, both without logins."""
+import contextlib
+import tempfile
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import pymongo
+from pymongo.errors import PyMongoError
+
+from tests.servers.mongodb.adapter import PROGRAMS
+from tests.support.server import Server
+from tests.support.waiting import wait_for
+
+
+class Process(Server):
+    def __init__(self, directory: Path, words: Sequence[object]) -> None:
+        super().__init__(directory)
+        self.words = words
+        self.address = f"127.0.0.1:{self.port}"
+
+    def command(self) -> Sequence[object]:
+        return [*self.words, "--bind_ip=127.0.0.1", f"--port={self.port}", "--nounixsocket", "--quiet",
+                "--setParameter=diagnosticDataCollectionEnabled=false"]
+
+    def admin(self, *command: Any, **fields: Any) -> Any:
+        with pymongo.MongoClient(self.address, directConnection=True, serverSelectionTimeoutMS=5000) as client:
+            return client.admin.command(*command, **fields)
+
+
+class Deployment(contextlib.ExitStack):
+    """Stops its processes at the end of a `with` statement."""
+
+    def launch(self, *words: object) -> Process:
+        process = Process(Path(self.enter_context(tempfile.TemporaryDirectory(prefix="sluice-mongodb-"))), words)
+        self.callback(process.stop)
+        process.start()
+        return process
+
+    def replica_set(self, name: str, size: int, *options: str) -> list[Process]:
+        members = [self.launch(PROGRAMS / "mongod", "--dbpath=.", f"--replSet={name}", "--wiredTigerCacheSizeGB=1", "--oplogSize=2000",
+                               "--setParameter=periodicNoopIntervalSecs=1", *options) for _ in range(size)]
+        members[0].admin("replSetInitiate", {"_id": name, "members": [{"_id": n, "host": each.address} for n, each in enumerate(members)],
+                                             "settings": {"electionTimeoutMillis": 5000, "heartbeatIntervalMillis": 500}})
+        primary_of(members)
+        return members
+
+
+def primary_of(members: Sequence[Process]) -> Process:
+    def found() -> Process | None:
+        running = [each for each in members if each.process and each.process.poll() is None]
+        return next((each for each in running if each.admin("hello")["isWritablePrimary"]), None)
+
+    return wait_for(found, "a primary", seconds=300, interval=0.2, tolerate=(PyMongoError,))
+
+
+@contextlib.contextmanager
+def sharded_cluster() -> Iterator[Process]:
+    """Yields the router of the shards `a` and `b`."""
+    with Deployment() as deployment:
+        (config,) = deployment.replica_set("settings", 1, "--configsvr")
+        router = deployment.launch(PROGRAMS / "mongos", f"--configdb=settings/{config.address}")
+        for name in "ab":
+            (shard,) = deployment.replica_set(name, 1, "--shardsvr")
+            router.admin("addShard", f"{name}/{shard.address}", name=name)
+        yield router

@@ -1,0 +1,303 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Jobs and `sluice copy` from a replica set of one member."""
+import json
+import os
+import signal
+from datetime import datetime
+
+import bson
+
+from tests.integration.copy.copy_case import CommandCase
+from tests.servers.matrix.ends import PARQUET_LIBRARIES, with_arrow
+from tests.servers.mirror_conformance.servers import shared
+from tests.servers.mongodb import adapter
+from tests.servers.mongodb.documents import ID_KINDS, SINGLE_IDS, VALUES, stored_bson
+from tests.servers.mongodb.mirror_case import MirrorCase, Target
+from tests.servers.mongodb.replica_set import ReplicaSet, running
+from tests.servers.mongodb_source.adapter import ShortOplog
+from tests.support.catalogue import PASSWORD
+from tests.support.command_line import SOURCE, main
+from tests.support.connector_files import job_section
+from tests.support.waiting import wait_for
+
+IDS = [kind(n) for kind in ID_KINDS for n in (7, 8)] + SINGLE_IDS
+SLOW = {"rate_limit": {"records_per_second": 2000}, "batching": {"max_records": 100}}
+
+
+def largest_document(key):
+    return {"_id": key, "text": "x" * (2**24 - len(bson.encode({"_id": key, "text": ""})))}
+
+
+class Shop(MirrorCase):
+    def setUp(self):
+        super().setUp()
+        self.use(shared(ReplicaSet))
+
+    def use(self, server):
+        self.server = server
+        self.db = self.enterContext(server.client())["shop" + os.urandom(4).hex()]
+        self.url = f"mongodb://sluice:{PASSWORD}@127.0.0.1:{server.port}/{self.db.name}?authSource=admin"
+        self.source = {"url": self.url}
+
+    def fill(self, name, count):
+        self.db[name].insert_many([{"_id": n, "of": name} for n in range(count)])
+
+
+class Jobs(Shop):
+    def check_every_type(self, *systems):
+        self.db.orders.insert_many([{"_id": each, "coupon": "spring", **VALUES} for each in IDS])
+        self.db.create_collection("empty")
+        targets = self.mirror(*systems)
+        self.daemon.start()
+        self.await_equal(targets)
+        self.db.later.insert_many([{"_id": each, **VALUES} for each in IDS])
+        self.await_equal(targets)
+        for n, each in enumerate(IDS):
+            if n % 2:
+                self.db.orders.update_one({"_id": {"$eq": each}}, {"$unset": {"coupon": 1}})
+            else:
+                self.db.orders.delete_one({"_id": {"$eq": each}})
+        self.db.later.replace_one({"_id": 7}, {"_id": 7.0, "same": "id"})
+        self.db.later.insert_one({"_id": "new", **VALUES})
+        self.await_equal(targets)
+        for system in systems:
+            report = self.verify(system)
+            self.assertEqual([(table["table"], table["result"]) for table in report["tables"]],
+                             [("empty", "equal"), ("later", "equal"), ("orders", "equal")], report)
+        return targets
+
+    def test_every_type_and_id_arrives(self):
+        postgres, _ = self.check_every_type("postgres", "mongodb")
+        keys = {row["_id"] for row in postgres.client.sql("SELECT _id FROM later")}
+        self.assertLessEqual({"7", '"7"', "new", "000000000000000000000007", '"000000000000000000000007"', '{"n":7}', "7.5"}, keys)
+        self.assertEqual(self.problems("mongodb"), [])
+
+    def test_sqlite_and_mysql_get_every_type(self):
+        self.check_every_type("sqlite", "mysql")
+
+    def test_the_guides_query_reads_the_documents(self):
+        self.db.orders.insert_many([{"customer": {"city": "Bern"}, "total": bson.Decimal128(total), "placed": datetime(year, 3, 1)}
+                                    for total, year in (("19.90", 2026), ("0.10", 2026), ("5", 2020))])
+        (target,) = self.mirror("postgres")
+        self.drain()
+        query = (SOURCE / "docs/guides/mirror.md").read_text().split("```sql\n")[1].split("```")[0]
+        self.assertEqual([list(map(str, row.values())) for row in target.client.sql(query)], [["Bern", "20.00"]])
+
+    def test_documents_of_16_mib_are_inserted_and_updated(self):
+        self.db.t.insert_one(largest_document(1))
+        targets = self.mirror("postgres", "mongodb")
+        self.drain()
+        self.db.t.insert_one(largest_document(2))
+        self.db.t.update_one({"_id": 1}, {"$set": {"text": "y" * (2**24 - 100)}})
+        self.drain()
+        self.assert_equal(targets)
+
+    def test_drops_and_renames_end_in_equal_copies(self):
+        for name in "again", "first", "left", "right", "dropped", "report", "back":
+            self.fill(name, 3)
+        targets = self.mirror("postgres", "mongodb")
+        self.daemon.start()
+        self.await_equal(targets)
+
+        def rearrange():
+            self.db.again.drop()
+            self.db.again.insert_one({})
+            self.db.left.rename("spare")
+            self.db.right.rename("left")
+            self.db.spare.rename("right")
+            self.db.left.aggregate([{"$limit": 2}, {"$out": "report"}])
+            self.db.back.rename("away")
+            self.db.back.insert_one({"_id": "of another collection"})
+            self.db.away.insert_one({})
+            self.db.away.rename("back", dropTarget=True)
+
+        self.daemon.stop()
+        rearrange()
+        self.db.first.rename("second")
+        self.db.dropped.drop()
+        self.daemon.start()
+        self.await_equal(targets)
+        for target in targets:
+            self.await_streaming(target.system, *self.db.list_collection_names())
+            self.assertEqual({"first", "dropped"} & set(target.client.tables()), {"dropped"})
+        rearrange()
+        self.await_equal(targets)
+        self.db.client.drop_database(self.db.name)
+        self.fill("left", 1)
+        self.await_equal(targets)
+
+    def test_changes_and_kills_during_a_snapshot_lose_nothing(self):
+        self.fill("a", 10)
+        self.db.b.insert_many([{"_id": n, "pad": "x" * 2000} for n in range(5000)])
+        targets = self.mirror("postgres", **SLOW)
+        for turn in range(3):
+            self.daemon.start()
+            wait_for(lambda: self.daemon.status("postgres_source")["source"]["appended"] > 400, "a part of the snapshot", tolerate=(TypeError,))
+            self.daemon.kill()
+            self.db.b.update_many({"_id": {"$mod": [50, turn]}}, {"$set": {"turn": turn}})
+            self.db.b.delete_many({"_id": {"$mod": [50, turn + 10]}})
+            self.db.b.insert_one({"_id": -1 - turn})
+        self.daemon.start()
+        self.await_equal(targets)
+        self.await_streaming("postgres", "a", "b")
+        self.assertEqual(self.problems("postgres"), [])
+
+    def test_a_lost_position_is_repaired_as_its_hint_says(self):
+        self.use(self.enterContext(running(ShortOplog)))
+        self.fill("t", 3)
+        self.fill("dropped", 1)
+        (target,) = self.mirror("mongodb")
+        self.drain()
+        self.db.t.delete_one({"_id": 1})
+        self.db.dropped.drop()
+        missed = self.db.command("ping")["operationTime"]
+
+        def is_forgotten():
+            self.db.client.other.filler.replace_one({}, {"text": str(bson.ObjectId()) * 5000}, upsert=True)
+            return self.db.client.local["oplog.rs"].find_one()["ts"] > missed
+
+        wait_for(is_forgotten, "the oplog to drop the delete")
+        self.assertIn("set `position_name` to a new value", self.drain(code=1))
+        self.job(target, position_name="2")
+        self.assertIn("dropped was dropped", self.drain())
+        self.assert_equal([target])
+
+    def test_verify_finds_and_repairs_edits_at_the_target(self):
+        self.db.t.insert_many([{"_id": each, "n": 1} for each in (7, "7", {"n": 7})])
+        postgres, mongodb = targets = self.mirror("postgres", "mongodb")
+        self.assertIn('interval = "1d"', self.daemon.cli("check", "--expand"))
+        self.daemon.start()
+        self.await_equal(targets)
+        postgres.client.sql("""UPDATE t SET doc = '{}' WHERE _id = '7'; DELETE FROM t WHERE _id = '"7"'; INSERT INTO t VALUES ('8', '{}')""")
+        copy = mongodb.client.database.t
+        copy.update_one({"_id": 7}, {"$set": {"n": bson.Int64(1)}})
+        copy.delete_one({"_id": "7"})
+        copy.insert_one({"_id": 8})
+        for target in targets:
+            (table,) = self.verify(target.system)["tables"]
+            self.assertEqual([table[kind] for kind in ("changed", "missing", "extra")], [1, 1, 1], table)
+            (table,) = self.verify(target.system, "--repair")["tables"]
+            self.assertEqual((table["result"], table["repair"]["copied"]), ("equal", "keys"))
+        self.assert_equal(targets)
+        copy.drop()
+        self.daemon.command("connector", "snapshot", "mongodb", "t")
+        self.await_equal(targets)
+
+    def test_collections_are_selected_and_keep_their_names(self):
+        for name in "order-items", "é.x", "log_1":
+            self.fill(name, 1)
+        self.db.create_collection("view", viewOn="log_1", pipeline=[])
+        self.db.create_collection("series", timeseries={"timeField": "at"})
+        self.db.create_collection("clustered", clusteredIndex={"key": {"_id": 1}, "unique": True})
+        self.db.create_collection("cased", collation={"locale": "en", "strength": 2})
+        self.db.create_collection("capped", capped=True, size=4096, max=2)
+        for name in "clustered", "cased", "capped":
+            self.db[name].insert_many([{"_id": f"{'aB'[n % 2]}{n}"} for n in range(600)])
+        (target,) = self.mirror("mongodb", exclude_tables=["log_*"])
+        self.assertIn("Add it to `exclude_tables`", self.drain(code=1))
+        self.db.capped.insert_one({})
+        self.job(target, exclude_tables=["log_*", "series"])
+        self.drain()
+        copied = {"order-items", "é.x", "clustered", "cased", "capped"}
+        self.assertEqual(set(target.client.tables()), copied | {"sluice_checkpoints"})
+        self.assert_equal([target], *copied)
+
+    def test_check_tells_which_jobs_are_no_mirror(self):
+        self.fill("t", 1)
+        target = Target("postgres", self.daemon)
+        self.job(target, edition=2)
+        self.assertIn("this job is no mirror", self.daemon.cli("check"))
+        self.drain()
+        self.job(target)
+        self.assertIn('add `envelope = "change"` to [source] to continue', self.daemon.cli("check", code=5))
+        for edition in 2, 3:
+            self.job(target, edition=edition, envelope="change")
+            self.assertNotIn("mirror", self.daemon.cli("check"))
+        self.job(target, envelope="sluice")
+        self.drain()
+        self.assert_equal([target])
+        self.job(target, envelope="sluice", pipeline='[{"$match": {}}]')
+        self.assertIn("`pipeline` cannot have this value in a mirror", self.daemon.cli("check", code=5))
+
+    def test_mongodb_shares_a_job_only_if_it_gets_json(self):
+        self.fill("t", 1)
+        postgres, mongodb = Target("postgres", self.daemon), Target("mongodb", self.daemon)
+        sinks = postgres.section() + mongodb.section("sinks.second")
+        self.daemon.deploy("both", "edition = 3\n" + job_section("source", "mongodb_source", **self.source) + sinks)
+        self.assertIn("`raw_bson = false`", self.daemon.cli("check", code=5))
+        self.daemon.deploy("both", "edition = 3\n" + job_section("source", "mongodb_source", **self.source, raw_bson=False) + sinks)
+        self.drain()
+        self.assert_equal([postgres])
+        self.assertEqual(list(mongodb.client.database.t.find()), [{"_id": "0", "doc": {"_id": 0, "of": "t"}}])
+
+    def test_parquet_gets_a_log_of_each_collection(self):
+        self.fill("a", 2)
+        self.db.b.insert_one({})
+        lake = self.daemon.root / "lake"
+        self.daemon.deploy("lake", "edition = 3\n" + job_section("source", "mongodb_source", **self.source) +
+                           job_section("sink", "s3_sink", directory=lake, format="parquet"))
+        self.drain()
+        self.db.a.delete_one({"_id": 0})
+        self.db.a.update_one({}, {"$unset": {"of": 1}})
+        self.drain()
+        found = with_arrow("import duckdb, sys; print(duckdb.sql(f\"SELECT op, after.doc FROM '{sys.argv[1]}' WHERE op > 't' OR op = 'd' ORDER BY 1\").fetchall())",
+                           f"{lake}/{self.db.name}.a/**/*.parquet")
+        self.assertEqual(found.strip(), """[('d', None), ('u', '{"_id": 1}')]""")
+        self.db.b.insert_one(largest_document(1))
+        self.assertIn("add the collection to `exclude_tables`", self.drain(code=1))
+
+
+class Copies(Shop, CommandCase):
+    def setUp(self):
+        Shop.setUp(self)
+        CommandCase.setUp(self)
+
+    def url_of(self, target):
+        if target.system == "postgres":
+            return target.client.url
+        return f"mongodb://sluice:{PASSWORD}@127.0.0.1:{shared(adapter.Server).port}/{target.name}?authSource=admin"
+
+    def test_a_standalone_server_is_copied_once(self):
+        self.use(shared(adapter.Server))
+        self.db.orders.insert_many([{"_id": each, **VALUES, "text": "no NUL"} for each in IDS if "\0" not in str(each)])
+        self.fill("many", 1000)
+        for system in "postgres", "mongodb":
+            target = Target(system, self.daemon)
+            self.assertEqual(self.copy(self.url, self.url_of(target))["tables"], {name: self.db[name].count_documents({}) for name in ("many", "orders")})
+            self.assert_equal([target])
+            self.db.many.delete_one({})
+            self.assertIn("already have rows", self.refusal(self.url, self.url_of(target)))
+            self.assertEqual(list(self.copy(self.url, self.url_of(target), "--replace", "--table", "many")["tables"]), ["many"])
+            self.assert_equal([target])
+        self.copy(self.url, "many.jsonl", "--table", "many")
+        self.assertEqual(json.loads((self.root / "many.jsonl").read_text().splitlines()[-1]), {"_id": "999", "doc": {"_id": 999, "of": "many"}})
+        self.assertIn("need a replica set", self.refusal(self.url, "copy.db", "--follow"))
+
+    def test_mistakes_are_refused(self):
+        self.fill("t", 2)
+        before = stored_bson(self.db.t)
+        self.assertIn("the same database", self.refusal(self.url, self.url.replace("127.0.0.1", "localhost"), "--replace"))
+        self.assertEqual(stored_bson(self.db.t), before)
+        self.assertIn("names no database", self.refusal(self.server.uri, "copy.db", code=2))
+        self.assertIn("--query needs a SQL source", self.refusal(self.url, "-", "--query", "SELECT 1", code=2))
+        self.assertIn("no collection T", self.refusal(self.url, "copy.db", "--table", "t", "--table", "T"))
+        self.assertNotIn("secret", self.refusal(self.url.replace(PASSWORD, "secret"), "other.db"))
+
+    def test_follow_resumes_and_finishes(self):
+        self.fill("t", 3)
+        target = Target("postgres", self.daemon)
+        process = self.start(self.url, self.url_of(target), "--follow", "--json")
+        wait_for(lambda: "t" in target.client.tables() and not target.differences(self.db.t), "the copy")
+        self.db.t.delete_one({"_id": 0})
+        self.fill("later", 1)
+        process.send_signal(signal.SIGTERM)
+        self.assertIs(json.loads(self.finish(process)[0])["caught_up"], True)
+        self.assert_equal([target])
+        self.db.t.update_many({}, {"$unset": {"of": 1}})
+        self.assertIn("2 equal", self.finish(self.start(self.url, self.url_of(target), "--finish"))[0])
+        self.assert_equal([target])
+
+
+if __name__ == "__main__":
+    os.environ["LD_LIBRARY_PATH"] = str(PARQUET_LIBRARIES)
+    main()
