@@ -58,7 +58,7 @@ Result<void> check_declared_url(const ServerUrl& url) {
   SLUICE_CHECK(config::check_url_parts(url));
   for (const std::string& parameter : url.parameters) {
     if (is_secret_name(percent_decoded(parameter.substr(0, parameter.find('=')))))
-      return fail(Errc::kInvalidArgument, "a parameter of the URL is a secret; pass it with --destination-option");
+      return fail(Errc::kInvalidArgument, "a parameter of the URL is a secret; pass it with --source-option or --destination-option");
   }
   return {};
 }

@@ -92,6 +92,11 @@ void Capture::connect() {
   database_.emplace(settings_, context_);
   const std::string token = events_.state().token;
   stream_.emplace(database_->watch(token));
+  // A snapshot from a lagging secondary would undo changes that have been sent.
+  std::int64_t needed = events_.state().through;
+  for (const auto& [name, table] : events_.state().tables()) needed = std::max(needed, table.since);
+  if (!token.empty() && database_->catch_up() < needed)
+    throw ConnectorError("mongodb.connection", "the server has not reached the source's position yet");
   if (started_at_ == 0) {
     const std::string start = token.empty() ? stream_->resume_token() : token;
     awaited_ = started_at_ = database_->catch_up();
