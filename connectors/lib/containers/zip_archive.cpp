@@ -6,6 +6,7 @@
 #include <zip.h>
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/outcome.hpp>
 

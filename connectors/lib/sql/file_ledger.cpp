@@ -46,20 +46,26 @@ struct LoadedFiles {
               "Run the command again, which loads only the others.");
 }
 
-}  // namespace
-
-FileLedger::Known FileLedger::export_entries(const LedgerSettings& load) const {
-  const Rows rows = select(fmt::format(
-      "SELECT entry, file_name, bytes, row_count, digest, loaded_at, details FROM {} WHERE table_name = {} ORDER BY entry DESC LIMIT {}",
-      name, literal(target), load.entries_max));
+void write_ledger_rows(const FileLedger::Rows& rows, const std::string& path) {
   std::string json = "[";
   for (const std::vector<std::string>& row : rows) {
     json += json.size() > 1 ? ",[" : "[";
     for (const std::string& value : row) append_json_string(value, json.append(json.back() == '[' ? "" : ","));
     json += ']';
   }
-  const std::string path = load.directory + "/known-files.json";
   if (!(std::ofstream(path) << json << ']' << std::flush)) refuse_load("cannot write " + path);
+}
+
+}  // namespace
+
+FileLedger::Known FileLedger::export_entries(const LedgerSettings& load) const {
+  const Rows rows = select(fmt::format(
+      "SELECT entry, file_name, bytes, row_count, digest, loaded_at, details FROM {} WHERE table_name = {} ORDER BY entry DESC LIMIT {}",
+      name, literal(target), load.entries_max));
+  write_ledger_rows(rows, load.directory + "/known-files.json");
+  const bool may_be_renamed = rows.empty() && load.is_required;
+  write_ledger_rows(may_be_renamed ? select("SELECT table_name, file_name, details FROM " + name) : Rows(),
+                    load.directory + "/other-files.json");
   return {.files = rows.size(), .last_entry = rows.empty() ? 0 : std::stoull(rows.front().front())};
 }
 

@@ -11,6 +11,7 @@ import signal
 import time
 
 from tests.integration.copy.load_cases import LEDGER, LoadHelpers, avro_file
+from tests.integration.copy.workbooks import archive
 from tests.support.seed import choose_seed
 from tests.support.waiting import happens_within, wait_for
 
@@ -232,6 +233,30 @@ class Daily(DailyHelpers):
         self.arrives("1|a\n2|b", "customers")
         self.stop()
         self.assertCountEqual(self.tables(), ["orders", "customers", LEDGER])
+
+    def test_a_further_file_does_not_rename_its_table(self):
+        self.write("shop/orders_1.csv", "id,total,v\n1,5,a\n")
+        self.write("shop/customers.csv", "id,name,city,country\n1,ann,Oslo,NO\n")
+        self.copy("shop", self.url, "--new-files")
+        self.write("shop/orders_2.csv", "id,total,v\n2,6,b\n")
+        self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"customers": 0, "orders_1": 1})
+        shutil.rmtree(self.root / "shop")
+        self.write("shop/products.csv", "sku,price\nx,3\n")
+        self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"products": 1})
+
+    def test_a_renamed_archive_is_known(self):
+        self.write("t/monday.zip", archive({"t.csv": "id,v\n1,a\n"}))
+        self.assertEqual(self.new_files(), (1, 0))
+        (self.root / "t/monday.zip").rename(self.root / "t/done.zip")
+        self.write("t/tuesday.zip", archive({"t.csv": "id,v\n1,a\n"}))
+        self.assertEqual(self.new_files(), (1, 1))
+
+    def test_one_further_json_line_is_no_wrapped_list(self):
+        self.write("t/e.json", '{"id":1,"v":"a","items":[{"id":7}]}\n{"id":2,"v":"b","items":[{"id":7}]}\n')
+        self.new_files()
+        self.grow("t/e.json", '{"id":3,"v":"c","items":[{"id":8},{"id":9}]}\n')
+        self.new_files()
+        self.assertEqual(self.rows(), "1|a\n2|b\n3|c")
 
     def test_a_folder_does_not_silently_become_several_tables(self):
         self.write("t/orders.csv", "id,total,v\n1,5,a\n")

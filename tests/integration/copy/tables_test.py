@@ -165,6 +165,15 @@ class Rules(SqliteCase):
         self.assertIn("b.csv, in an earlier run", self.finish(self.start("in.zip", self.url, "--append"))[0])
         self.assertEqual((self.sql("SELECT count(*) FROM a, b"), self.work_directories()), ("1", []))
 
+    def test_removing_a_failed_table_does_not_load_the_other_again(self):
+        self.write("in/a.csv", CUSTOMERS + "2,Bob\n")
+        self.write("in/b.csv", ORDERS)
+        self.refusal("in", self.url, "--append")
+        (self.root / "in/a.csv").unlink()
+        self.finish(self.start("in", self.url, "--append"))
+        self.assertEqual(self.sql("SELECT count(*) FROM b"), "1")
+        self.assertNotIn("in", self.tables())
+
     def test_bad_rows_of_all_tables_go_to_one_file(self):
         self.write("in.zip", archive({"a.csv": CUSTOMERS + "2,Bob\n", "b.csv": ORDERS + "8\n"}))
         self.assertEqual(self.copy("in.zip", self.url, "--bad-rows", "bad.jsonl")["bad_rows"], 2)

@@ -160,7 +160,7 @@ class FilePass final : private Consumer {
   // Returns true if the rows are in a member of the document. The search moves the input's buffer, so the bytes start again.
   bool choose_record_list() {
     file_.layout.array_field = options_.record_list();
-    if (!options_.array_field.empty() || !is_json_object(bytes_->head(), options_.lines.encoding)) return false;
+    if (input_.is_continuation || !options_.array_field.empty() || !is_json_object(bytes_->head(), options_.lines.encoding)) return false;
     RecordList list = find_record_list(input_);
     bytes_.emplace(input_);
     if (!list.note.empty()) file_.notes.push_back(std::move(list.note));

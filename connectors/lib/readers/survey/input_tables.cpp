@@ -69,6 +69,7 @@ struct Candidate {
   std::vector<std::string> names = {};    // of the columns; empty if they are unknown
   std::vector<std::string> columns = {};  // those names, comparable and sorted
   bool has_header = true;
+  bool is_named_sheet = false;
   std::string stray = {};  // why it is no table
 };
 
@@ -79,6 +80,7 @@ Candidate make_candidate(const SurveyInput& input) {
   const bool is_named_sheet = input.sheet && !input.is_only_sheet;
   file.extension = input.sheet ? ".xlsx" : name.find(".log") != std::string::npos ? ".log" : format_extension(name);
   file.stem = is_named_sheet ? name : without_extensions(name);
+  file.is_named_sheet = is_named_sheet;
   if (is_named_sheet) file.part = "sheet " + folded_name(name);
   return file;
 }
@@ -234,7 +236,7 @@ void label_files(std::vector<FileGroup>& groups, const std::string& root) {
   }
   for (const FileGroup& group : groups) {
     for (Candidate* const file : group) {
-      const std::string directory = file->part.starts_with("sheet ") ? "" : named_directory(*file);
+      const std::string directory = file->is_named_sheet ? "" : named_directory(*file);
       file->label = directory.empty() || owners[directory].size() > 1 ? file->stem : without_extensions(without_directory(directory));
     }
   }
@@ -257,7 +259,7 @@ std::vector<FileGroup> group_files(const FileGroup& files, const std::string& ro
 // The words that the labels share. A file's date is left out even if it is alone, so that tomorrow's file gets the same table.
 std::string table_name_of(const FileGroup& group, const std::string& root) {
   const std::string& first = group.front()->label;
-  if (group.front()->part.starts_with("sheet ")) return first;
+  if (group.front()->is_named_sheet) return first;
   std::size_t size = first.size();
   bool differs = false;
   for (const Candidate* const file : group) {

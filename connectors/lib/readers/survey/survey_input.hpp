@@ -40,6 +40,7 @@ struct SurveyInput {
   std::int64_t modified_us = 0;
   bool is_matched = true;  // else it only lies beside the matching files, and may be a rotation of one
   std::function<bool()> may_grow = {};
+  bool is_continuation = false;  // it holds the rows that a loaded file has gained
   // Gets the decompressed chunks of each pass, and an empty one at the end.
   std::function<void(std::uint64_t offset, std::string_view chunk)> on_content = {};
 

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <chrono>
+#include <utility>
 
 #include "connectors/lib/containers/unpack.hpp"
 #include "connectors/lib/readers/selection/file_selection.hpp"
@@ -29,10 +30,20 @@ std::string identity_of(const FileStatus& status) {
   return fmt::format("{} {}", status.id.inode, status.created_ns != 0 ? status.created_ns : status.modified_ns);
 }
 
+// An unpacked file is temporary, so a member goes by its archive or workbook. Empty if that is no longer there.
+std::string identity_of_member(const std::string& shown) {
+  for (std::size_t end = shown.rfind('/'); end != std::string::npos && end > 0; end = shown.rfind('/', end - 1)) {
+    const std::optional<FileStatus> container = try_status_of_path(shown.substr(0, end));
+    if (container) return container->regular ? identity_of(*container) + readers::encoded_path(shown.substr(end)) : "";
+  }
+  return "";
+}
+
 // Returns the file's id. `sluice copy` compares the stamp again after the load.
 FileId add_version(readers::SurveyInput& input, const TailOptions& options) {
   const FileStatus status = try_status_of_path(input.path).value_or(FileStatus{});
-  input.identity = identity_of(status);
+  input.identity = input.is_unpacked ? identity_of_member(input.shown) : "";
+  if (input.identity.empty()) input.identity = identity_of(status);
   struct stat facts{};
   if (!input.unreadable.empty() || ::stat(input.path.c_str(), &facts) != 0) return status.id;
   input.size = static_cast<std::uint64_t>(facts.st_size);

@@ -214,7 +214,10 @@ class InputChoice {
     if (chosen.empty() && !skipped_.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
     SLUICE_TRY(const bool keeps_name, keeps_earlier_table(console_, job_, work_, chosen));
-    if (chosen.size() > 1) return several(std::move(chosen));
+    // After a partial failure, the user may have removed all tables but one, which has been loaded under its own name.
+    std::error_code ignored;
+    const bool continues = !chosen.empty() && !job_.options.fresh && fs::exists(work_.path() / "tables", ignored);
+    if (chosen.size() > 1 || continues) return several(std::move(chosen));
     if (!is_selected && !keeps_name) SLUICE_CHECK(check_table_is_named(job_));
     if (!chosen.empty()) SLUICE_CHECK(load_here(chosen.front(), is_selected || keeps_name));
     return InputTables();
@@ -249,7 +252,7 @@ class InputChoice {
   }
 
   Result<InputTables> several(std::vector<json::value> tables) {
-    SLUICE_CHECK(check_destinations_differ(job_, tables));
+    if (tables.size() > 1) SLUICE_CHECK(check_destinations_differ(job_, tables));
     divide_column_options(job_.options, tables);
     json::object files;
     Table text({"TABLE", "FILES"});
@@ -258,7 +261,7 @@ class InputChoice {
       text.add({text_field(table, "name"), printable(listed_names(shown_files_of(table)))});
     }
     const json::object report{{"tables", files}, {"skipped", skipped_}};
-    show(fmt::format("Plan: load {} tables from {}.\n{}{}", tables.size(), printable(job_.source.shown), text.text(),
+    show(fmt::format("Plan: load {} from {}.\n{}{}", counted_noun(tables.size(), "table"), printable(job_.source.shown), text.text(),
                      skipped_files_text(report)));
     return InputTables{std::move(tables), report};
   }

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <limits>
+#include <map>
+#include <set>
 
 #include <sys/stat.h>
 
@@ -73,6 +75,61 @@ Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, c
   return entries.contains(source_digest(whole));
 }
 
+std::string folded_table_name(std::string name) {
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return name;
+}
+
+using PathsByTable = std::map<std::string, std::set<std::string>>;
+
+// The files of this SOURCE that other tables have. The sink lists them when it describes a table that has no files.
+PathsByTable files_of_other_tables(const CopyJob& job, const WorkDirectory& work) {
+  boost::system::error_code invalid;
+  const json::value rows = json::parse(files::read(work.path() / "other-files.json", kSelectionBytesMax).value_or(""), invalid);
+  PathsByTable tables;
+  if (invalid || !rows.is_array()) return tables;
+  const std::string source = source_digest(job);
+  for (const json::value& row : rows.get_array()) {
+    if (std::string_view(row.at(2).as_string()).contains(source)) tables[std::string(row.at(0).as_string())].emplace(row.at(1).as_string());
+  }
+  return tables;
+}
+
+bool has_any_file(const json::value& table, const std::set<std::string>& paths) {
+  return std::ranges::any_of(array_field(table, "files"), [&](const json::value& file) {
+    std::error_code ignored;
+    const std::string name = text_field(file, "name");
+    return paths.contains(name) || paths.contains(fs::weakly_canonical(name, ignored).string());
+  });
+}
+
+// A table is named after the words that its files share, so orders_2.csv shortens the name that orders_1.csv has given.
+Result<void> restore_table_names(const Console& console, const CopyJob& job, const WorkDirectory& work, PathsByTable earlier,
+                                 std::vector<json::value>& tables) {
+  std::vector<std::string> names;
+  for (const json::value& table : tables) {
+    SLUICE_TRY(const CopyJob own, make_copy_job(options_for_table(job.options, table), config::process_environment()));
+    names.push_back(folded_table_name(own.table));
+  }
+  std::erase_if(earlier, [&](const auto& known) { return std::ranges::count(names, folded_table_name(known.first)) > 0; });
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    for (auto known = earlier.begin(); known != earlier.end(); ++known) {
+      if (!folded_table_name(known->first).starts_with(names[i]) || !has_any_file(tables[i], known->second)) continue;
+      SLUICE_TRY(const bool exists, has_files_of_source(console, job, work, json::object{{"name", known->first}}));
+      if (!exists) continue;
+      tables[i].at("name") = known->first;
+      earlier.erase(known);
+      break;
+    }
+  }
+  return {};
+}
+
+// Loads of the whole directory into two tables of the user's choice have the same files.
+bool was_several_tables(const PathsByTable& earlier) {
+  return earlier.size() > 1 && !std::next(earlier.begin())->second.contains(*earlier.begin()->second.begin());
+}
+
 std::string selection_names(const json::value& selection, std::string_view member) {
   return fmt::to_string(fmt::join(json::value_to<std::vector<std::string>>(json::value(array_field(selection, member))), ", "));
 }
@@ -102,14 +159,20 @@ json::object ledger_setting(const CopyOptions& options, const WorkDirectory& wor
   return setting;
 }
 
-Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
-                                 const std::vector<json::value>& tables) {
+Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work, std::vector<json::value>& tables) {
   const CopyOptions& options = job.options;
   const auto is_own = [&](const json::value& table) { return table.at("name") == json::value(job.table); };
   if (!options.new_files || !options.tables.empty() || options.one_table || tables.empty() || std::ranges::any_of(tables, is_own))
     return false;
   SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, json::object{{"name", job.table}}));
-  if (!is_one_table) return tables.size() == 1 ? has_files_of_source(console, job, work, tables.front()) : Result<bool>(false);
+  if (!is_one_table) {
+    const PathsByTable earlier = files_of_other_tables(job, work);
+    SLUICE_CHECK(restore_table_names(console, job, work, earlier, tables));
+    if (tables.size() > 1) return false;
+    const json::value evidence = was_several_tables(earlier) ? json::value(json::object{{"name", earlier.begin()->first}}) : nullptr;
+    SLUICE_TRY(const bool has_siblings, evidence.is_null() ? Result<bool>(false) : has_files_of_source(console, job, work, evidence));
+    return has_siblings ? Result<bool>(true) : has_files_of_source(console, job, work, tables.front());
+  }
   if (tables.size() == 1) return false;
   json::array names;
   for (const json::value& table : tables) names.push_back(table.at("name"));

@@ -21,9 +21,10 @@ namespace sluice::app {
 [[nodiscard]] boost::json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const boost::json::value& state);
 
 // A directory has one table or several, depending on today's files, but a load that skips files must use the tables of its earlier ones.
+// Gives a table its earlier name if further files have shortened it.
 // Returns whether the only one of `tables` is named after its files instead of the directory. Fails if the directory's has become several.
 [[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
-                                               const std::vector<boost::json::value>& tables);
+                                               std::vector<boost::json::value>& tables);
 
 // Deletes the list of an earlier survey, and returns the argument `files` for the next. It is null if the copy needs no list.
 [[nodiscard]] boost::json::value prepare_selection(const CopyJob& job, const std::filesystem::path& work, const boost::json::value& table);

@@ -8,6 +8,7 @@
 #include <future>
 #include <map>
 #include <set>
+#include <utility>
 
 #include <pthread.h>
 
@@ -168,16 +169,19 @@ class LoadLoop {
     }
     std::vector<Error> problems;
     bool waits = false;
+    bool has_empty_load = number_or_zero(*result, "rows") == 0;
     const json::value& several = value_field(*result, "loads");
     for (const auto& each : several.is_object() ? several.get_object() : json::object{{"", *result}}) {
       show_load(each.value());
-      waits = waits || value_field(each.value(), "waits") == true;
+      const bool has_rest = value_field(each.value(), "waits") == true;
+      waits = waits || has_rest;
+      if (number_or_zero(each.value(), "rows") == 0 && (has_rest || !array_field(each.value(), "held").empty())) has_empty_load = true;
       for (const json::value& held : array_field(each.value(), "held"))
         problems.push_back(survey_failure(options_for_round(job_.options, round_), held));
     }
     show_problems(problems);
-    // Until it has rows, a replace is still due.
-    const bool is_pending = round_ == kReplacingRound && number_or_zero(*result, "rows") == 0;
+    // A replace is due until every table has rows.
+    const bool is_pending = round_ == kReplacingRound && has_empty_load;
     has_succeeded_ = true;
     if (!is_pending && std::exchange(round_, kLaterRound) != kLaterRound && !resumes_) {
       attempt_.replaces = job_.options.replace;

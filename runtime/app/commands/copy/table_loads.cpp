@@ -114,7 +114,8 @@ Result<void> TableLoads::prepare(InputTables tables) {
   for (json::value& table : tables.several) {
     SLUICE_TRY(const std::string digest,
                job_.paths.empty() || selects_files(options) ? Result<std::string>("") : input_digest(paths_of_table(table)));
-    const std::string identity = digest + json::serialize(table.at("name")) + json::serialize(table.at("files"));
+    std::string identity = digest + json::serialize(table.at("name"));
+    for (const json::value& file : array_field(table, "files")) identity += json::serialize(json::array{file.at("name"), file.at("size")});
     Load& load = loads_.emplace_back(Load{std::move(table), root / fmt::format("{:016x}", xxh3_64(as_bytes(identity)))});
     load.printed = read_table_file(load.directory / kTableResultFile);
     // Asking about the first table also reports an unreachable destination once, and not for each table.
