@@ -20,7 +20,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
-import pymongo
+import pymongo  # type: ignore[import-not-found]
 
 from tests.bench.tables.costs import Service, cpu_seconds, peak_mib
 from tests.servers.connect.rig import DEBEZIUM_MONGODB, Connect

@@ -18,7 +18,8 @@ WRITTEN_BYTES_PER_ROW = 1000
 
 
 class Service(Protocol):
-    process: Popen[bytes] | None
+    @property
+    def process(self) -> Popen[bytes] | None: ...
 
 
 @dataclass

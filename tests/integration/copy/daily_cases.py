@@ -256,7 +256,7 @@ class Daily(DailyHelpers):
         self.new_files()
         self.grow("t/e.json", '{"id":3,"v":"c","items":[{"id":8},{"id":9}]}\n')
         self.new_files()
-        self.assertEqual(self.rows(), "1|a\n2|b\n3|c")
+        self.assertEqual(self.sql("SELECT id, v FROM t ORDER BY id"), "1|a\n2|b\n3|c")
 
     def test_a_folder_does_not_silently_become_several_tables(self):
         self.write("t/orders.csv", "id,total,v\n1,5,a\n")

@@ -73,7 +73,7 @@ Result<OutputChoice> choose_file(const std::string& shown, std::filesystem::path
 
 Result<OutputChoice> choose_output(const CopyAddress& destination, const CopyOptions& options) {
   const bool prints = options.rest.back() == "-";
-  const OutputChoice unnamed{.is_one_file = prints,
+  OutputChoice unnamed{.is_one_file = prints,
                              .format = !options.format.empty() ? options.format
                                        : prints                ? "csv"
                                                                : "parquet",

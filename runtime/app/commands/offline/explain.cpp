@@ -85,7 +85,8 @@ ExitCode list_codes(const Console& console, const KnownCodes& known) {
   for (const auto& [name, code] : known.by_name) {
     rows.push_back(code_json(name, code));
     const std::size_t stop = code.explanation.find(". ");
-    table.add({name, std::string(to_string(code.kind)), stop == std::string::npos ? code.explanation : code.explanation.substr(0, stop + 1)});
+    table.add(
+        {name, std::string(to_string(code.kind)), stop == std::string::npos ? code.explanation : code.explanation.substr(0, stop + 1)});
   }
   console.print_result(json::object{{"errors", std::move(rows)}}, table.text());
   return ExitCode::kOk;
