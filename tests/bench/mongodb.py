@@ -121,6 +121,9 @@ class Reader:
     def end(self) -> int:
         raise NotImplementedError
 
+    def is_streaming(self) -> bool:
+        return True
+
     def events(self, first: int) -> Iterable[Any]:
         raise NotImplementedError
 
@@ -131,6 +134,7 @@ class SluiceReader(Reader):
         settings = {"json_format": "simplified"} if is_mirror else {"topic_prefix": "bench", "route_by_collection": True, "snapshot": False}
         daemon.deploy("capture", connector_file("capture", "mongodb_source", 'topic = "capture"', url=url, database="shop", envelope=envelope,
                                                 tombstones=False, **settings))
+        self.is_mirror = is_mirror
         self.daemon, self.services, self.topic = daemon, [daemon], "db/" + (TOPIC.removeprefix("bench.") if is_mirror else TOPIC)
 
     def start(self) -> None:
@@ -139,11 +143,15 @@ class SluiceReader(Reader):
     def stop(self) -> None:
         self.daemon.stop()
 
+    def is_streaming(self) -> bool:
+        return not self.is_mirror or "the snapshot of changes is complete" in self.daemon.log()
+
     def end(self) -> int:
         return sum(topic["partitions"][0]["next_offset"] for topic in self.daemon.get("topics")["topics"] if topic["name"] == self.topic)
 
     def events(self, first: int) -> Iterable[Any]:
-        return (json.loads(json.loads(line)["payload"]) for line in self.daemon.command("consume", self.topic, "--offset", str(first)).splitlines())
+        payloads = (json.loads(line)["payload"] for line in self.daemon.command("consume", self.topic, "--offset", str(first)).splitlines())
+        return (json.loads(payload) for payload in payloads if payload is not None)  # a snapshot's markers have none
 
 
 class DebeziumReader(Reader):
@@ -169,6 +177,7 @@ def store_position(reader: Reader, db: Any) -> int:
     """Returns the offset of the reader's next event."""
     reader.start()
     wait_for(lambda: db.changes.insert_one({}) and reader.end() > 0, "a first event", TIMEOUT_S, 0.5, tolerate=(AssertionError,))
+    wait_for(reader.is_streaming, "the end of the snapshot", TIMEOUT_S, 0.5)
     last = str(db.changes.insert_one({}).inserted_id)
     wait_for(lambda: any(last in str(event) for event in reader.events(reader.end() - 1)), "the position", TIMEOUT_S, 0.5)
     end = reader.end()

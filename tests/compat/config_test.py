@@ -38,13 +38,16 @@ def unmasked(shown, written):
     return written if isinstance(shown, str) and "***" in shown else shown
 
 
+LATER_FORMATS = {"format": ["csv", "json", "jsonl"]}  # release 0.4's s3_sink refused them, so none of its jobs selects that variant
+
+
 def edition_2_rules(declaration):
     """The parts of a job declaration that decide what a file of edition 2 resolves to."""
     rules = {name: declaration.get(name) for name in ("when", "produces", "topics", "unique_names", "key_setting", "offers", "accepts")}
     rules["offers"] = {name: offer for name, offer in declaration.get("offers", {}).items() if name != "events"}  # wanted from edition 3 on
     rules["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= 2]
     rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()
-                         if variant.get("tables_edition", 2) <= 2}
+                         if variant.get("tables_edition", 2) <= 2 and variant.get("when") != LATER_FORMATS}
     for acceptance in (rules["accepts"] or {}).values():
         if "bson" in acceptance.get("wants", []):  # only such a later variant offers it
             acceptance["wants"].remove("bson")
