@@ -124,8 +124,7 @@ Result<void> adopt_plan(const Console& console, const CopyOptions& options, cons
 std::string plan_options(const CopyOptions& options) {
   // Earlier releases have stored only the first part.
   const bool has_file_options = selects_files(options) || !options.file_column.empty();
-  std::string more =
-      has_file_options ? fmt::format(" {} {} {:?}", options.new_files, !options.round.empty(), options.file_column) : "";
+  std::string more = has_file_options ? fmt::format(" {} {} {:?}", options.new_files, !options.round.empty(), options.file_column) : "";
   if (options.types.empty() && options.key.empty() && !options.snake_case && !options.upsert && options.bad_rows.empty()) return more;
   return fmt::format("{::?} {::?} {} {} {}{}", options.types, options.key, options.snake_case, options.upsert, options.bad_rows.empty(),
                      more);

@@ -74,10 +74,10 @@ Result<OutputChoice> choose_file(const std::string& shown, std::filesystem::path
 Result<OutputChoice> choose_output(const CopyAddress& destination, const CopyOptions& options) {
   const bool prints = options.rest.back() == "-";
   OutputChoice unnamed{.is_one_file = prints,
-                             .format = !options.format.empty() ? options.format
-                                       : prints                ? "csv"
-                                                               : "parquet",
-                             .compression = options.compression};
+                       .format = !options.format.empty() ? options.format
+                                 : prints                ? "csv"
+                                                         : "parquet",
+                       .compression = options.compression};
   const bool is_local = destination.kind == CopyAddress::Kind::kLocal;
   std::error_code ignored;
   if (prints || destination.shown.ends_with('/') || (is_local && std::filesystem::is_directory(destination.path, ignored))) return unnamed;
