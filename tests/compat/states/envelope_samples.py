@@ -52,6 +52,8 @@ def project(new, old, parent=""):
     if isinstance(new, list) and isinstance(old, list) and len(new) >= len(old) and parent == "fields":
         names = {field["field"]: field for field in old}
         return [project(field, names[field["field"]]) for field in new if field["field"] in names]
+    if parent == "snapshot" and old == "true" and new in ("last", "last_in_data_collection"):  # the release lacked these marks of Debezium
+        return old
     if not isinstance(new, dict) or not isinstance(old, dict) or parent in ROWS:
         return new
     return {name: old[name] if name in VARYING.get(parent, ()) and type(value) is type(old[name]) else project(value, old[name], name)

@@ -168,7 +168,7 @@ class Rules(SqliteCase):
     def test_removing_a_failed_table_does_not_load_the_other_again(self):
         self.write("in/a.csv", CUSTOMERS + "2,Bob\n")
         self.write("in/b.csv", ORDERS)
-        self.refusal("in", self.url, "--append")
+        self.finish(self.start("in", self.url, "--append"), 1)
         (self.root / "in/a.csv").unlink()
         self.finish(self.start("in", self.url, "--append"))
         self.assertEqual(self.sql("SELECT count(*) FROM b"), "1")

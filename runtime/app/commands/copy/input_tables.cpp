@@ -233,10 +233,11 @@ class InputChoice {
     return text;
   }
 
-  // A user who picks the files and names their table has decided, but a typing error must not merge a directory.
+  // A user who picks the files and names their table or output file has decided, but a typing error must not merge a directory.
   [[nodiscard]] Result<std::vector<json::value>> unselected() const {
     const std::vector<std::string>& given = job_.options.tables;
-    if (given.empty() || visible_.size() <= 1) return visible_;
+    const bool joins_files = !job_.file_format.empty() && is_pattern_or_list(job_) && std::ranges::none_of(visible_, has_unpacked_files);
+    if ((given.empty() && !joins_files) || visible_.size() <= 1) return visible_;
     if (given.size() > 1 || !is_pattern_or_list(job_) || std::ranges::any_of(visible_, has_unpacked_files)) {
       return fail(Error(Errc::kInvalidArgument, fmt::format("{} has several tables, and --table {} does not select among them",
                                                             job_.source.shown, fmt::join(given, " --table ")))
