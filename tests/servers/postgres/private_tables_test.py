@@ -19,6 +19,7 @@ def open_to(database, role):
 
 
 def as_of_release_0_4(database, privileges, roles):
+    database("DROP TABLE IF EXISTS sluice_load_files")
     for name, in database(f"SELECT relname FROM pg_class WHERE {OWN} AND relkind = 'r'"):
         database(f"COMMENT ON TABLE {name} IS NULL; GRANT {privileges} ON {name} TO {roles}")
 
@@ -69,7 +70,7 @@ class Loads(CopyCase):
 
     def test_staged_rows_are_private(self):
         process = self.staged(exists=True)
-        self.assertEqual(kinds(self.admin), {"sluice_load", "sluice_load_offsets", "sluice_load_sluice_load_row_seq"})
+        self.assertEqual(kinds(self.admin), {"sluice_load", "sluice_load_files", "sluice_load_offsets", "sluice_load_sluice_load_row_seq"})
         self.assertEqual(open_to(self.admin, "web role") | open_to(self.admin, "reports"), set())
         self.holder("ROLLBACK")
         self.finish(process)
@@ -95,7 +96,7 @@ class Loads(CopyCase):
         staging = self.admin.value("SELECT relname FROM pg_class WHERE relname ~ '^sluice_load_[0-9a-f]+$'")
         self.admin(f"""SET LOCAL ROLE "web role"; UPDATE {staging} SET v = 'changed'""")
         self.copy(*self.command)
-        self.assertEqual((self.admin("TABLE t"), kinds(self.admin)), ([(1, "secret")], set()))
+        self.assertEqual((self.admin("TABLE t"), kinds(self.admin)), ([(1, "secret")], {"sluice_load_files"}))
 
 
 class Mirrors(MirrorCase):
