@@ -19,6 +19,8 @@ OUTPUT = Path(__file__).resolve().parent.parent / "runtime/modules/kafka_api/pro
 
 # The versions that the listener advertises.
 APIS = {
+    "AddOffsetsToTxn": (0, 3),
+    "AddPartitionsToTxn": (0, 3),
     "AlterConfigs": (0, 2),
     "ApiVersions": (0, 4),
     "ConsumerGroupHeartbeat": (0, 1),
@@ -39,6 +41,7 @@ APIS = {
     "DescribeTopicPartitions": (0, 0),
     "DescribeTransactions": (0, 0),
     "DescribeUserScramCredentials": (0, 0),
+    "EndTxn": (0, 3),
     "Fetch": (4, 12),
     "FindCoordinator": (0, 3),
     "Heartbeat": (0, 4),
@@ -60,6 +63,7 @@ APIS = {
     "SaslAuthenticate": (0, 2),
     "SaslHandshake": (0, 1),
     "SyncGroup": (0, 5),
+    "TxnOffsetCommit": (0, 3),
 }
 # Requests about features that Sluice lacks, which go to messages/absent/. A value names the response field that is always empty or null.
 # Its structure is not generated.
@@ -68,10 +72,8 @@ ABSENT = {
     "DescribeAcls": "Resources",
     "DescribeClientQuotas": "Entries",
     "DescribeDelegationToken": "Tokens",
-    "DescribeTransactions": None,
     "DescribeUserScramCredentials": None,
     "ListPartitionReassignments": "Topics",
-    "ListTransactions": "TransactionStates",
 }
 SCALARS = {
     "bool": "bool",
@@ -154,9 +156,14 @@ def structure(name: str, fields: list[Schema], versions: Versions, head: list[st
 
 
 def common_structures(message: Schema, versions: Versions) -> list[str]:
-    fields = json.dumps(message["fields"])
-    used = [common for common in message.get("commonStructs", []) if f'{common["name"]}"' in fields]
-    return [line for common in used for line in structure(common["name"], common["fields"], versions, [])]
+    def used_by(fields: list[Schema]) -> list[Schema]:
+        """The common structures that the fields need, each after those that it needs itself."""
+        text = json.dumps(fields)
+        direct = [common for common in message.get("commonStructs", []) if f'{common["name"]}"' in text]
+        return [each for common in direct for each in (*used_by(common["fields"]), common)]
+
+    used = {common["name"]: common["fields"] for common in used_by(message["fields"])}
+    return [line for name, fields in used.items() for line in structure(name, fields, versions, [])]
 
 
 def header(jar: zipfile.ZipFile, api: str) -> str:

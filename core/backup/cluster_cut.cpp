@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/backup/catalog_reader.hpp"
+#include "core/backup/coordinator_topic.hpp"
 #include "core/backup/schema_topic.hpp"
 #include "core/client/answer.hpp"
 #include "core/node/errc.hpp"
@@ -24,6 +25,7 @@ struct CatalogMark {
   std::set<node::GroupDirectory> partitions{};
   std::set<GroupId> internal{};  // their records are positions, such as the offsets of consumer groups
   std::set<GroupId> schemas{};
+  std::set<node::GroupDirectory> coordinator{};
 };
 
 struct PartitionMark {
@@ -38,6 +40,7 @@ CatalogMark catalog_mark_of(const metadata::Catalog& catalog) {
   for (const auto& [name, topic] : catalog.topics()) {
     if (name.stream != metadata::kInternalStream) continue;
     (name == schema_topic() ? mark.schemas : mark.internal).insert(topic.groups.begin(), topic.groups.end());
+    if (name == coordinator_topic()) mark.coordinator.insert({topic.groups.front(), topic.incarnation});
   }
   return mark;
 }
@@ -120,6 +123,8 @@ Result<ClusterCut> take_cut(node::Node& node) {
   SLUICE_TRY(const PartitionMarks positions, mark_partitions(node, first.partitions));
   // Taken between the passes, the catalog has every placement that an epoch names, and refers to no record beyond the cut.
   SLUICE_TRY(const CatalogMark catalog, mark_catalog(node));
+  // No transaction has ended before a position without its decision, and every decided one has all its records in the next pass.
+  SLUICE_TRY(const PartitionMarks decisions, mark_partitions(node, first.coordinator));
   SLUICE_TRY(const PartitionMarks records, mark_partitions(node, first.partitions));
   SLUICE_TRY(const PartitionMarks later, mark_partitions(node, first.partitions));
   SLUICE_TRY(const CatalogMark last, mark_catalog(node));
@@ -131,6 +136,7 @@ Result<ClusterCut> take_cut(node::Node& node) {
     const PartitionMarks& end = first.schemas.contains(group.group) ? later : records;
     cut.partitions[group] = {.positions = mark.last, .records = first.internal.contains(group.group) ? mark.last : end.at(group).last};
   }
+  for (const auto& [group, mark] : decisions) cut.partitions[group] = {.positions = mark.last, .records = mark.last};
   settle_sources(cut, records, later);
   return cut;
 }

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "core/backup/catalog_reader.hpp"
+#include "core/backup/coordinator_topic.hpp"
 #include "core/backup/record_tail.hpp"
 #include "core/backup/snapshot.hpp"
 #include "core/log/errc.hpp"
@@ -80,7 +81,11 @@ Result<void> MemberSnapshot::copy_unchanged(node::GroupDirectory group, const Co
 Result<void> MemberSnapshot::copy_records(node::GroupDirectory group, const PartitionCut& cut) {
   LogCopier& copier = copiers_.at(group);
   LogFollower follower = copier.follower();
-  RecordTail tail(cut.settled_sources);
+  const auto coordinator = catalog_.topics().find(coordinator_topic());
+  const Offset decisions_end = coordinator == catalog_.topics().end()
+                                   ? Offset(0)
+                                   : copiers_.at({coordinator->second.groups.front(), coordinator->second.incarnation}).head().next_offset;
+  RecordTail tail(cut.settled_sources, decisions_end);
   const auto append = [&](const entry::EntryView& view) -> Result<void> {
     SLUICE_TRY(std::optional<entry::EntryDraft> draft, tail.keep(view));
     return draft ? copier.append(*std::move(draft), view.header()) : Result<void>();

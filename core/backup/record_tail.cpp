@@ -2,6 +2,7 @@
 #include "core/backup/record_tail.hpp"
 
 #include "core/entry/state_section.hpp"
+#include "core/partition/aborted_ranges.hpp"
 #include "core/partition/compacted_prefix.hpp"
 #include "core/partition/op.hpp"
 
@@ -9,10 +10,17 @@ namespace sluice::backup {
 
 Result<std::optional<entry::EntryDraft>> RecordTail::keep(const entry::EntryView& view) {
   const entry::EntryHeader& header = view.header();
-  if (header.kind == entry::EntryKind::kPartitionOp) {
+  if (header.kind == entry::EntryKind::kPartitionOp || header.kind == entry::EntryKind::kTransactionEnd) {
     // The backup holds the original records of a compaction that ends after the positions.
     if (is_op(view.body(), partition::CompactionOp::kBlock) || is_op(view.body(), partition::CompactionOp::kPublish)) return std::nullopt;
-    SLUICE_TRY(const partition::PartitionOp op, partition::decode_op(view.body()));
+    // Without its block, an aborted range stays in the state.
+    if (partition::is_aborted_block(view.body())) return std::nullopt;
+    SLUICE_TRY(partition::PartitionOp op, partition::decode_op(view.body()));
+    if (partition::transaction_of(op) != nullptr) {
+      if (auto* end = std::get_if<partition::EndTransaction>(&op); end != nullptr && end->decision >= decisions_end_) end->commits = false;
+      SLUICE_TRY(entry::EntryDraft kept, entry::EntryDraft::operation(header.kind, encode(op)));
+      return kept;
+    }
     // Later states of this source belong to an epoch that the backup does not have.
     if (const auto* begin = std::get_if<partition::BeginSource>(&op))
       settled_sources_.erase(std::string(partition::key_of(begin->connector)));

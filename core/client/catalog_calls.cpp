@@ -50,7 +50,9 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
     return;
   }
   info.first_offset = outcome->first_offset;
-  info.next_offset = outcome->state->next_offset();
+  info.next_offset = std::max(outcome->state->stable_offset(), info.first_offset);
+  if (const auto* open = outcome->state->transactions().oldest_open())
+    info.open_transaction = {open->transactional_id, open->since, outcome->state->next_offset()};
   info.gaps = outcome->state->gaps();
   const partition::CompactedPrefix& prefix = outcome->state->prefix();
   const node::CompactionStatus& local = *outcome->compaction;

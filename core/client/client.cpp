@@ -61,7 +61,7 @@ Result<AppendResult> Client::append(PartitionRef partition, AppendBatch batch) {
 }
 
 void Client::read(PartitionRef partition, const ReadRequest& request, Completion<UndecodedRead> done) {
-  impl_->node.read(partition.group, {request.from, request.bytes_max, request.wait_max},
+  impl_->node.read(partition.group, {request.from, request.bytes_max, request.wait_max, request.isolation},
                    decode_later(request, impl_->decoder, std::move(done)));
 }
 

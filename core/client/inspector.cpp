@@ -28,6 +28,10 @@ void Inspector::producers(PartitionRef partition, Completion<std::vector<Produce
     for (const auto& [id, producer] : view->state->producers().all()) {
       const partition::ProducerTable::Batch& last = producer.batches.back();
       out.push_back({id, producer.epoch, partition::sequence_after(last.first, last.count - 1), producer.last_time});
+      if (const auto* transaction = view->state->transactions().find(id)) {
+        out.back().epoch = std::max(producer.epoch, transaction->ref.epoch);
+        out.back().transaction_start = transaction->first_offset;
+      }
     }
     done(std::move(out));
   });

@@ -21,6 +21,7 @@ struct ProducerStatus {
   std::int16_t epoch = 0;
   std::int32_t last_sequence = 0;
   TimestampUs last_write{};
+  std::optional<Offset> transaction_start{};  // the first record of its open transaction
 };
 
 // Reports on this node's own replicas for monitoring, whether or not they lead or are current. No call blocks. Thread-safe.

@@ -96,12 +96,12 @@ void LeaderClient::read(PartitionRef partition, std::optional<View> view, const 
     auto decode = [whole, decoder, found = *std::move(outcome)]() mutable { return to_read_result(whole, std::move(found), *decoder); };
     done(LeaderRead{std::move(decode), codec});
   };
-  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max}, std::move(on_read));
+  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max, request.isolation}, std::move(on_read));
 }
 
-void LeaderClient::watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
-                         Completion<OffsetBounds> done) {
-  node_.watch_as_leader(partition.group, view, from, std::move(watcher), std::move(done));
+void LeaderClient::watch(PartitionRef partition, std::optional<View> view, Offset from, Isolation isolation,
+                         std::weak_ptr<const Watcher> watcher, Completion<OffsetBounds> done) {
+  node_.watch_as_leader(partition.group, view, from, isolation, std::move(watcher), std::move(done));
 }
 
 void LeaderClient::current_bounds(PartitionRef partition, Completion<OffsetBounds> done) {
@@ -110,6 +110,23 @@ void LeaderClient::current_bounds(PartitionRef partition, Completion<OffsetBound
 
 void LeaderClient::trim(PartitionRef partition, Offset floor, Completion<OffsetBounds> done) {
   node_.propose(partition.group, partition::Trim{floor}, with_bounds(std::move(done)));
+}
+
+void LeaderClient::transact(PartitionRef partition, const partition::PartitionOp& op, Completion<void> done) {
+  node_.propose(partition.group, op, [done = std::move(done)](Result<node::PartitionView> view) mutable {
+    done(view ? Result<void>() : fail(std::move(view).error()));
+  });
+}
+
+void LeaderClient::open_transactions(PartitionRef partition, Completion<std::vector<partition::TransactionRef>> done) {
+  node_.inspect(partition.group, [done = std::move(done)](Result<node::PartitionView> view) mutable {
+    if (!view) return done(fail(std::move(view).error()));
+    std::vector<partition::TransactionRef> open;
+    for (const auto& [id, transaction] : view->state->transactions().all()) {
+      if (transaction.is_open()) open.push_back(transaction.ref);
+    }
+    done(std::move(open));
+  });
 }
 
 }  // namespace sluice::client

@@ -70,13 +70,16 @@ class LeaderClient {
   // that its producer compressed is returned from its start, even if those records were trimmed.
   void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done);
   // Returns the bounds, which can be stale like those of read(). If no record follows `from`, the watcher runs at the next commit.
-  void watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
+  void watch(PartitionRef partition, std::optional<View> view, Offset from, Isolation isolation, std::weak_ptr<const Watcher> watcher,
              Completion<OffsetBounds> done);
 
-  // The next two work on any node, and see everything that was acknowledged before the call.
+  // The remaining calls work on any node, and see everything that was acknowledged before the call.
   void current_bounds(PartitionRef partition, Completion<OffsetBounds> done);
   // Deletes the records below `floor`.
   void trim(PartitionRef partition, Offset floor, Completion<OffsetBounds> done);
+  // Begins or ends a transaction, which needs feature level 5. After an error the outcome is unknown, and the op may be sent again.
+  void transact(PartitionRef partition, const partition::PartitionOp& op, Completion<void> done);
+  void open_transactions(PartitionRef partition, Completion<std::vector<partition::TransactionRef>> done);
 
  private:
   friend class Inspector;

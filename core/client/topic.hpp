@@ -46,7 +46,7 @@ struct PartitionInfo {
   // with this error, and the fields below are 0.
   std::optional<Error> refused{};
   Offset first_offset{};  // earliest readable
-  Offset next_offset{};   // one past the newest committed message
+  Offset next_offset{};   // one past the newest committed message, or the first record of an open transaction
   std::uint64_t size_bytes = 0;
   // What the scrub of complete segments has done in this run.
   struct Scrub {
@@ -88,6 +88,14 @@ struct PartitionInfo {
     std::chrono::microseconds age{0};
   };
   std::vector<Arrival> arrivals{};
+
+  // The Kafka transaction that holds readers at `next_offset`.
+  struct OpenTransaction {
+    std::string transactional_id{};
+    TimestampUs since{};
+    Offset log_end{};  // includes the records that wait
+  };
+  std::optional<OpenTransaction> open_transaction{};
 
   // Null if the group has no hold.
   [[nodiscard]] const Hold* hold_of(std::string_view group) const {

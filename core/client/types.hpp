@@ -62,6 +62,7 @@ using Completion = std::move_only_function<void(Result<T>)>;
 using partition::Accounting;
 using partition::ForgetSplit;
 using partition::GroupPosition;
+using partition::Isolation;
 using partition::SourceState;
 inline constexpr std::size_t kConnectorKeyMax = partition::kMemberNameMax;
 inline constexpr std::size_t kSourceStateBytesMax = partition::kSourceStateBytesMax;
@@ -83,6 +84,7 @@ struct ReadRequest {
   // limits by one batch. Row blocks are still expanded only up to the limits.
   bool whole_entries = false;
   bool row_blocks = false;  // the result may have blocks instead of records; `records_max` does not limit them
+  Isolation isolation = Isolation::kCommitted;
 };
 
 // A committed record as stored. Views point into `ReadResult::owner`.
@@ -116,9 +118,9 @@ struct LogBlock {
 
 struct ReadResult {
   std::vector<LogRecord> records{};  // strictly ascending offsets
-  std::uint64_t gap_offsets = 0;     // offsets in [from, next) that hold no record: a Gap entry's, or compacted
+  std::uint64_t gap_offsets = 0;     // offsets in [from, next) that hold no record: a gap, a marker, aborted or compacted
   Offset next{};                     // where to go on: everything below was returned or is a gap
-  Offset high_watermark{};           // one past the newest committed record at the time of the read
+  Offset high_watermark{};           // one past the newest record that the isolation allowed at the time of the read
   std::shared_ptr<const void> owner{};
   // If `from` lies in the compacted part of the partition: where that part ends, and how many records it holds from `from` on.
   Offset compacted_end{};

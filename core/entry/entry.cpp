@@ -133,6 +133,7 @@ Result<void> check_shape(const EntryHeader& h) {
       return fail(Errc::kBadShape, "the entry has an invalid producer id, epoch or sequence");
   } else if (!h.has(flag::kHasClient) && (h.client != ClientId{} || h.request.value() != 0))
     return fail(Errc::kBadShape, "the entry has a client or request number but no client flag");
+  if (h.has(flag::kTransactional) && !h.has(flag::kHasProducer)) return fail(Errc::kBadShape, "a transactional batch has no producer");
   const std::uint64_t offsets = h.next_offset - h.base_offset;
   if (h.has(flag::kRowBlocks) && (h.kind != EntryKind::kMessages || h.has(flag::kImported | flag::kOriginTime)))
     return fail(Errc::kBadShape, "only an ordinary batch can hold row blocks");
@@ -153,7 +154,7 @@ Result<void> check_shape(const EntryHeader& h) {
   if (h.codec != Codec::kNone || h.message_count != 0 || h.messages_bytes != 0 || h.min_origin_timestamp.value() != 0)
     return fail(Errc::kBadShape, "the entry is not a batch but has batch fields set");
   const bool gap = h.kind == EntryKind::kGap;
-  if (gap ? body != 0 || offsets == 0 : body == 0 || offsets != 0) {
+  if (gap ? body != 0 || offsets == 0 : body == 0 || offsets != (h.kind == EntryKind::kTransactionEnd ? 1 : 0)) {
     return fail(Errc::kBadShape,
                 fmt::format("inconsistent entry header: a {} of {} bytes over {} offsets", to_string(h.kind), body, offsets));
   }
@@ -172,6 +173,8 @@ std::string_view to_string(EntryKind kind) {
       return "catalog_command";
     case EntryKind::kGap:
       return "gap";
+    case EntryKind::kTransactionEnd:
+      return "transaction_end";
   }
   return "unknown";
 }
@@ -201,7 +204,7 @@ Result<void> decode_entry_header(Bytes bytes, EntryHeader& header) {
     return fail(Errc::kNewerRelease,
                 fmt::format("the entry has format version {}; this release supports up to {}", header.release, kEntryRelease));
   if (!is_known(header.codec)) return fail(Errc::kNewerRelease, fmt::format("unknown codec {}", static_cast<unsigned>(header.codec)));
-  if (header.kind < EntryKind::kMessages || header.kind > EntryKind::kGap)
+  if (header.kind < EntryKind::kMessages || header.kind > EntryKind::kTransactionEnd)
     return fail(Errc::kNewerRelease, fmt::format("unknown entry kind {}", static_cast<unsigned>(header.kind)));
   if ((header.flags & ~flag::kAll) != 0 && !SLUICE_MUTATED(kUnknownFlagsIgnored))
     return fail(Errc::kNewerRelease, fmt::format("unknown entry flags {:#x}", header.flags));
@@ -246,7 +249,7 @@ EntryDraft EntryDraft::complete(EntryHeader header, ByteVector bytes) {
 }
 
 Result<EntryDraft> EntryDraft::operation(EntryKind kind, Bytes body) {
-  SLUICE_ASSERT(kind == EntryKind::kPartitionOp || kind == EntryKind::kCatalogCommand, "kind {}", to_string(kind));
+  SLUICE_ASSERT(kind != EntryKind::kMessages && kind != EntryKind::kGap, "kind {}", to_string(kind));
   if (body.empty()) return fail(Errc::kBadShape, "the operation has an empty body");
   if (body.size() > kEntryBytesMax - kEntryHeaderBytes)
     return fail(Errc::kBodyTooLarge,
@@ -278,6 +281,7 @@ EntryDraft EntryDraft::imported_gap(Offset from, Offset next) {
 
 Offset EntryDraft::next_offset(Offset base) const {
   if (header_.kind == EntryKind::kGap) return header_.next_offset;
+  if (header_.kind == EntryKind::kTransactionEnd) return base.next();
   return base + (header_.has(flag::kImported) ? header_.next_offset - header_.base_offset : header_.message_count);
 }
 
@@ -309,6 +313,7 @@ void EntryDraft::set_producer(ProducerSequence producer) {
   header_.client = {narrow<std::uint64_t>(producer.id), narrow<std::uint64_t>(producer.epoch)};
   header_.request = RequestNumber(narrow<std::uint64_t>(producer.first));
   header_.flags |= flag::kHasProducer;
+  if (producer.is_transactional) header_.flags |= flag::kTransactional;
 }
 
 void EntryDraft::set_producer_codec(std::uint8_t codec) {

@@ -21,6 +21,7 @@ enum class EntryKind : std::uint8_t {
   kPartitionOp = 2,     // consumer offsets, epochs, trims: the body belongs to core/partition
   kCatalogCommand = 3,  // the body belongs to core/metadata
   kGap = 4,             // offsets [base_offset, next_offset) will never hold a message; no body
+  kTransactionEnd = 5,  // takes one offset, like Kafka's marker; the body belongs to core/partition. Needs feature level 5.
 };
 [[nodiscard]] std::string_view to_string(EntryKind kind);
 
@@ -40,8 +41,10 @@ inline constexpr std::uint16_t kRowBlocks = 1u << 6;
 // Needs feature level 4. These bits hold Kafka's number of the codec that the batch's producer used.
 inline constexpr unsigned kProducerCodecShift = 7;
 inline constexpr std::uint16_t kProducerCodec = 7u << kProducerCodecShift;
+// Needs feature level 5. The batch belongs to its producer's open transaction.
+inline constexpr std::uint16_t kTransactional = 1u << 10;
 inline constexpr std::uint16_t kAll =
-    kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks | kProducerCodec;
+    kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks | kProducerCodec | kTransactional;
 }  // namespace flag
 
 // Identifies a batch of an idempotent Kafka producer. No field is negative.
@@ -49,6 +52,7 @@ struct ProducerSequence {
   std::int64_t id = 0;
   std::int16_t epoch = 0;
   std::int32_t first = 0;  // sequences count records and wrap at 2^31
+  bool is_transactional = false;
 };
 
 struct EntryHeader {
@@ -78,8 +82,11 @@ struct EntryHeader {
   [[nodiscard]] bool has(std::uint16_t bit) const { return (flags & bit) != 0; }
   // Requires flag::kHasProducer.
   [[nodiscard]] ProducerSequence producer() const {
-    return {static_cast<std::int64_t>(client.low), static_cast<std::int16_t>(client.high), static_cast<std::int32_t>(request.value())};
+    return {static_cast<std::int64_t>(client.low), static_cast<std::int16_t>(client.high), static_cast<std::int32_t>(request.value()),
+            has(flag::kTransactional)};
   }
+  // False for an operation. A read by offset returns only the entries that take offsets.
+  [[nodiscard]] bool takes_offsets() const { return next_offset > base_offset; }
   [[nodiscard]] std::size_t stored_bytes() const { return round_up(size, kEntryAlignment); }
   // The entry's size once its frames are decompressed.
   [[nodiscard]] std::size_t inflated_bytes() const {
@@ -149,7 +156,8 @@ struct EntryStamp {
 // An entry before it has a place: body complete and hashed. Made on any thread, stamped once on the primary's shard.
 class EntryDraft {
  public:
-  // An operation with an opaque body (kPartitionOp, kCatalogCommand). Errors: entry.body_too_large, entry.bad_shape (empty body).
+  // An operation with an opaque body (kPartitionOp, kCatalogCommand, kTransactionEnd). Errors: entry.body_too_large, entry.bad_shape (empty
+  // body).
   [[nodiscard]] static Result<EntryDraft> operation(EntryKind kind, Bytes body);
   // Offsets [stamp.base_offset, next) are skipped for ever.
   [[nodiscard]] static EntryDraft gap(Offset next);

@@ -91,7 +91,7 @@ Entries LogTail::read_cached(const ScanRequest& request) const {
   for (auto at = std::ranges::partition_point(cache_, is_before); at != cache_.end(); ++at) {
     const entry::EntryHeader& header = at->header();
     if (header.op > request.up_to) break;
-    if (!request.from_op && header.kind != entry::EntryKind::kMessages && header.kind != entry::EntryKind::kGap) continue;
+    if (!request.from_op && !header.takes_offsets()) continue;
     if (!out.empty() && bytes + request.weight_of(header) > request.bytes_max) break;
     bytes += request.weight_of(header);
     out.push_back(*at);

@@ -14,8 +14,9 @@ enum class FeatureLevel : std::uint16_t {
   kNegotiated = 2,    // release 0.2: the catalog and the member file store a level
   kStatePatches = 3,  // release 0.3: a source state may be a patch to the previous one
   kRowBlocks = 4,     // release 0.4: a batch may hold row blocks
+  kTransactions = 5,  // release 0.5: Kafka transactions
 };
-inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kRowBlocks;
+inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kTransactions;
 
 [[nodiscard]] constexpr std::uint16_t format_as(FeatureLevel level) {
   return static_cast<std::uint16_t>(level);

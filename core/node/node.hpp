@@ -132,8 +132,8 @@ class Node {
   void append_as_leader(GroupId group, std::optional<View> view, AppendRequest request, Completion<LeaderAppend> done);
   void read_as_leader(GroupId group, std::optional<View> view, const ReadRequest& request, Completion<ReadOutcome> done);
   // Also sets the watcher if `from` is the end of the partition.
-  void watch_as_leader(GroupId group, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
-                       Completion<OffsetBounds> done);
+  void watch_as_leader(GroupId group, std::optional<View> view, Offset from, partition::Isolation isolation,
+                       std::weak_ptr<const Watcher> watcher, Completion<OffsetBounds> done);
   [[nodiscard]] Result<Leadership> leadership(GroupId group) const;
   // Served or not.
   [[nodiscard]] bool has_partition(GroupId group) const;

@@ -4,7 +4,7 @@
 
 namespace sluice::node {
 
-OffsetBounds bounds_of(const PartitionView& view) {
+OffsetBounds bounds_of(const PartitionView& view, partition::Isolation isolation) {
   OffsetBounds bounds{view.first_offset, view.state->next_offset(), std::max(view.first_offset, view.state->records_end())};
   for (const partition::OffsetRange& gap : view.state->gaps()) {
     const bool is_marker = gap.to - gap.from < kLongGapOffsets;
@@ -17,6 +17,11 @@ OffsetBounds bounds_of(const PartitionView& view) {
       bounds.ends_with_marker = true;
     }
   }
+  const partition::TransactionIndex& transactions = view.state->transactions();
+  bounds.ends_with_marker = bounds.ends_with_marker || !transactions.empty();
+  bounds.uncommitted_end = std::max(bounds.end, transactions.markers_end());
+  bounds.stable = std::clamp(view.state->stable_offset(), bounds.first, bounds.uncommitted_end);
+  bounds.end = isolation == partition::Isolation::kCommitted ? bounds.stable : bounds.uncommitted_end;
   return bounds;
 }
 
@@ -46,13 +51,13 @@ void Node::read_as_leader(GroupId group, std::optional<View> view, const ReadReq
   });
 }
 
-void Node::watch_as_leader(GroupId group, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
-                           Completion<OffsetBounds> done) {
-  impl_->with_partition(group, std::move(done), [view, from, watcher = std::move(watcher)](PartitionAccess access, auto then) {
+void Node::watch_as_leader(GroupId group, std::optional<View> view, Offset from, partition::Isolation isolation,
+                           std::weak_ptr<const Watcher> watcher, Completion<OffsetBounds> done) {
+  impl_->with_partition(group, std::move(done), [view, from, isolation, watcher = std::move(watcher)](PartitionAccess access, auto then) {
     const auto host = access.as_leader(view, false);
     const Result<PartitionView> now = host ? (*host)->inspect() : fail(host.error());
     if (!now) return then(fail(now.error()));
-    OffsetBounds bounds = bounds_of(*now);
+    OffsetBounds bounds = bounds_of(*now, isolation);
     if (bounds.is_at_end(bounds.without_gaps(from)) && !watcher.expired()) (*host)->watch(watcher);
     then(std::move(bounds));
   });

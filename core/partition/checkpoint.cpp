@@ -10,7 +10,7 @@
 namespace sluice::partition {
 namespace {
 
-constexpr std::uint16_t kCheckpointVersion = 9;
+constexpr std::uint16_t kCheckpointVersion = 10;
 constexpr std::uint16_t kFirstVersionWithClients = 2;
 constexpr std::uint16_t kFirstVersionWithForgotten = 4;
 constexpr std::uint16_t kFirstVersionWithResults = 5;
@@ -18,6 +18,7 @@ constexpr std::uint16_t kFirstVersionWithGaps = 6;
 constexpr std::uint16_t kFirstVersionWithDeferred = 7;
 constexpr std::uint16_t kFirstVersionWithProducers = 8;
 constexpr std::uint16_t kFirstVersionWithPrefix = 9;
+constexpr std::uint16_t kFirstVersionWithTransactions = 10;
 constexpr std::size_t kSourcesMaxOfVersion2 = 64;  // and their names were keys
 
 std::unexpected<Error> malformed_checkpoint(std::string_view what) {
@@ -107,11 +108,13 @@ ByteVector PartitionState::encode_checkpoint() const {
       sources_.size() <= kSourcesMaxOfVersion2 && std::ranges::all_of(sources_, [](const auto& source) { return is_key(source.first); });
   const bool deferred = deferred_op_ != Op(0);
   const bool has_prefix = prefix_.passes != 0;
-  const bool has_producers = has_prefix || producers_.size() != 0;
+  const bool has_transactions = !transactions_.empty();
+  const bool has_producers = has_transactions || has_prefix || producers_.size() != 0;
   const bool needs_version_6 = has_producers || deferred || !gaps_.empty() || forgotten_group_epoch_ != Epoch{};
   const bool results = needs_version_6 || clients_.has_results();
   const bool has_forgotten = results || forgotten_epoch_ != Epoch{};
-  writer.put(has_prefix        ? kFirstVersionWithPrefix
+  writer.put(has_transactions  ? kFirstVersionWithTransactions
+             : has_prefix      ? kFirstVersionWithPrefix
              : has_producers   ? kFirstVersionWithProducers
              : deferred        ? kFirstVersionWithDeferred
              : needs_version_6 ? kFirstVersionWithGaps
@@ -152,6 +155,7 @@ ByteVector PartitionState::encode_checkpoint() const {
     writer.put_sized(deferred_checkpoint_);
   }
   if (has_producers) producers_.encode(writer);
+  if (has_transactions) transactions_.encode(writer);
   if (has_prefix) encode(writer, prefix_);
   return out;
 }
@@ -218,7 +222,11 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   if (*version >= kFirstVersionWithProducers) {
     SLUICE_TRY(state.producers_, ProducerTable::decode(reader));
   }
-  if (*version >= kFirstVersionWithPrefix) {
+  if (*version >= kFirstVersionWithTransactions) {
+    SLUICE_TRY(state.transactions_, TransactionIndex::decode(reader));
+    if (state.stable_offset() > state.next_offset_) return malformed_checkpoint("a transaction lies beyond the partition's end");
+  }
+  if (*version >= kFirstVersionWithTransactions ? !reader.finished() : *version == kFirstVersionWithPrefix) {
     SLUICE_TRY(state.prefix_, decode_prefix(reader));
     if (state.prefix_.end > state.next_offset_ || state.prefix_.published_op > state.last_op_)
       return malformed_checkpoint("the compacted prefix lies beyond the partition's end");

@@ -6,7 +6,7 @@
 namespace sluice::partition {
 
 const ErrorInfo& error_info(Errc code) {
-  static constexpr std::array<ErrorInfo, 18> kTable{{
+  static constexpr std::array<ErrorInfo, 19> kTable{{
       {"partition.fenced", ErrorKind::kConflict,
        "A newer instance of this source or sink has taken over, so this instance may no longer write or commit."},
       {"partition.unknown_group", ErrorKind::kNotFound, "The consumer group has no assignment in this partition. Restart the sink."},
@@ -40,6 +40,9 @@ const ErrorInfo& error_info(Errc code) {
       {"partition.too_new", ErrorKind::kGiveUp, "A partition's state was written by a newer release. Run that release or a later one."},
       {"partition.end_moved", ErrorKind::kConflict,
        "The partition does not end where the imported records begin, so nothing was appended. Read its end and continue from there."},
+      {"partition.transaction_state", ErrorKind::kConflict,
+       "A Kafka producer sent a transactional batch outside its transaction, or an ordinary batch inside it. Nothing was appended. Abort "
+       "the transaction and start another."},
   }};
   return kTable.at(static_cast<std::size_t>(code));
 }

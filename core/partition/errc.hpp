@@ -26,6 +26,7 @@ enum class Errc : std::uint8_t {
   kMalformed,
   kTooNew,
   kEndMoved,
+  kTransactionState,
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

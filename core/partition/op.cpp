@@ -19,7 +19,9 @@ enum class OpKind : std::uint16_t {
   kForgetSplit = 6,
   kSeekGroup = 7,
   kForgetConnector = 8,
-  kRegisterGroup = 11  // CompactionOp has 9 and 10
+  kRegisterGroup = 11,  // CompactionOp has 9 and 10
+  kBeginTransaction = 12,
+  kEndTransaction = 13,  // a block of aborted ranges has 14
 };
 
 constexpr std::uint16_t kFirstVersionWithPlacement = 5;
@@ -67,10 +69,43 @@ std::uint16_t version_for(const PartitionOp& op) {
   if (std::holds_alternative<ForgetSplit>(op)) return 3;
   if (std::holds_alternative<SeekGroup>(op)) return 4;
   if (std::holds_alternative<RegisterGroup>(op)) return 6;
-  return 1;
+  return transaction_of(op) != nullptr ? 7 : 1;
+}
+
+void put_transaction_op(ByteWriter& writer, const PartitionOp& op) {
+  const auto* end = std::get_if<EndTransaction>(&op);
+  const TransactionRef& transaction = *transaction_of(op);
+  writer.put(std::to_underlying(end != nullptr ? OpKind::kEndTransaction : OpKind::kBeginTransaction));
+  writer.put(transaction.producer_id);
+  writer.put(transaction.epoch);
+  writer.put(transaction.number);
+  if (end == nullptr) return writer.put_sized(std::get<BeginTransaction>(op).transactional_id);
+  writer.put(static_cast<std::uint8_t>(end->commits ? 1 : 0));
+  writer.put(end->decision.value());
+}
+
+std::optional<PartitionOp> get_transaction_op(ByteReader& reader, OpKind kind) {
+  const TransactionRef transaction{.producer_id = reader.get<std::int64_t>().value_or(-1),
+                                   .epoch = reader.get<std::int16_t>().value_or(-1),
+                                   .number = reader.get<std::uint64_t>().value_or(0)};
+  if (transaction.producer_id < 0 || transaction.epoch < 0) return std::nullopt;
+  if (kind == OpKind::kBeginTransaction) {
+    auto id = get_op_text(reader);
+    return id ? std::optional<PartitionOp>(BeginTransaction{transaction, *std::move(id)}) : std::nullopt;
+  }
+  const auto commits = reader.get<std::uint8_t>();
+  const auto decision = reader.get<std::uint64_t>();
+  if (!decision || *commits > 1) return std::nullopt;
+  return EndTransaction{transaction, *commits == 1, Offset(*decision)};
 }
 
 }  // namespace
+
+const TransactionRef* transaction_of(const PartitionOp& op) {
+  if (const auto* begin = std::get_if<BeginTransaction>(&op)) return &begin->transaction;
+  const auto* end = std::get_if<EndTransaction>(&op);
+  return end != nullptr ? &end->transaction : nullptr;
+}
 
 void encode(ByteWriter& writer, const Accounting& accounting) {
   for (const std::uint64_t count :
@@ -138,6 +173,8 @@ ByteVector encode(const PartitionOp& op) {
                    put_kind(OpKind::kRegisterGroup);
                    writer.put_sized(added.group);
                  },
+                 [&](const BeginTransaction&) { put_transaction_op(writer, op); },
+                 [&](const EndTransaction&) { put_transaction_op(writer, op); },
              },
              op);
   if (const Epoch placement = placement_of(op); placement != Epoch{}) writer.put(placement.value());
@@ -202,6 +239,10 @@ Result<PartitionOp> decode_op(Bytes bytes) {
       break;
     case OpKind::kRegisterGroup:
       if (auto group = get_op_text(reader)) op = RegisterGroup{*std::move(group)};
+      break;
+    case OpKind::kBeginTransaction:
+    case OpKind::kEndTransaction:
+      op = get_transaction_op(reader, static_cast<OpKind>(*kind));
       break;
     default:
       return malformed_op(fmt::format("kind {} does not exist in version {}", *kind, *version));

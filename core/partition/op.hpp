@@ -16,8 +16,8 @@ namespace sluice::partition {
 
 // A reader takes every version up to these and refuses a newer one with both numbers. Version 2 is written for the splits of sources alone,
 // version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector,
-// version 6 to register a consumer group and for the ops of compacted_prefix.hpp.
-inline constexpr std::uint16_t kOpVersion = 6;
+// version 6 to register a consumer group and for the ops of compacted_prefix.hpp, version 7 for transactions.
+inline constexpr std::uint16_t kOpVersion = 7;
 inline constexpr std::uint16_t kEnvelopeVersion = 3;  // 3 is written only for a patch
 
 // Raises the epoch of a consumer group. `start` is used if the group is new here.
@@ -79,8 +79,34 @@ struct StateEnvelope {
   [[nodiscard]] std::size_t state_bytes() const;
   friend bool operator==(const StateEnvelope&, const StateEnvelope&) = default;
 };
-using PartitionOp =
-    std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup, ForgetConnector, RegisterGroup>;
+// Identifies a Kafka transaction. The number rises with each transaction of the producer id.
+struct TransactionRef {
+  std::int64_t producer_id = 0;
+  std::int16_t epoch = 0;
+  std::uint64_t number = 0;
+  friend bool operator==(const TransactionRef&, const TransactionRef&) = default;
+};
+
+// Opens a transaction, unless the partition has seen its number or a higher one. Needs feature level 5.
+struct BeginTransaction {
+  TransactionRef transaction{};
+  std::string transactional_id{};  // only for messages
+  friend bool operator==(const BeginTransaction&, const BeginTransaction&) = default;
+};
+
+// Closes a transaction. It is the body of an entry of kind kTransactionEnd. An epoch above that of the begin fences the producer.
+struct EndTransaction {
+  TransactionRef transaction{};
+  bool commits = false;
+  Offset decision{};  // of the record that decided the outcome, in the coordinator's partition
+  friend bool operator==(const EndTransaction&, const EndTransaction&) = default;
+};
+
+using PartitionOp = std::variant<BeginAssignment, CommitOffset, BeginSource, Trim, StateEnvelope, ForgetSplit, SeekGroup, ForgetConnector,
+                                 RegisterGroup, BeginTransaction, EndTransaction>;
+
+// The transaction that the op begins or ends, or null.
+[[nodiscard]] const TransactionRef* transaction_of(const PartitionOp& op);
 
 [[nodiscard]] ByteVector encode(const PartitionOp& op);
 // Checks shape and version, not meaning: apply does that.

@@ -47,6 +47,13 @@ Offset PartitionState::records_end() const {
   return std::max(end, floor_offset_);
 }
 
+Offset PartitionState::stable_offset() const {
+  // A deferred state does not know which of the earlier records are aborted.
+  if (deferred_op_ != Op(0) && !transactions_.empty()) return floor_offset_;
+  const TransactionIndex::Transaction* oldest = transactions_.oldest_open();
+  return oldest == nullptr ? next_offset_ : std::max(oldest->first_offset.value_or(next_offset_), floor_offset_);
+}
+
 const GroupPosition* PartitionState::consumer(std::string_view group) const {
   const auto found = consumers_.find(group);
   return found == consumers_.end() ? nullptr : &found->second;
@@ -132,6 +139,7 @@ Result<void> PartitionState::check(const PartitionOp& op) const {
   if (const auto* envelope = std::get_if<StateEnvelope>(&op)) return check_state(*envelope);
   if (const auto* forget = std::get_if<ForgetSplit>(&op)) return check_forget(*forget);
   if (const auto* forget = std::get_if<ForgetConnector>(&op)) return check_name("connector", forget->key, kMemberNameMax);
+  if (transaction_of(op) != nullptr) return {};
   const Offset floor = std::get<Trim>(op).floor;
   if (floor < floor_offset_ && !SLUICE_MUTATED(kTrimGoesBack))
     return fail(Errc::kTrimBackwards, fmt::format("a trim to {}, everything below {} is trimmed already", floor, floor_offset_));
@@ -175,6 +183,7 @@ Result<void> PartitionState::apply(const entry::EntryView& entry) {
   Result<Epoch> outcome = apply_body(entry);
   if (header.has(entry::flag::kHasClient)) record(header, outcome);
   if (header.has(entry::flag::kHasProducer)) producers_.record(header);
+  if (header.has(entry::flag::kTransactional)) transactions_.add_batch(header);
   if (!outcome) return fail(std::move(outcome).error());
   return {};
 }
@@ -186,6 +195,7 @@ PartitionState PartitionState::deferred_from(const entry::EntryHeader& next) con
   earlier.last_timestamp_ = next.base_timestamp - 1;
   earlier.next_offset_ = next.base_offset;
   earlier.floor_offset_ = std::min(floor_offset_, next.base_offset);
+  earlier.transactions_ = transactions_;
   earlier.deferred_op_ = last_op_;
   earlier.deferred_checkpoint_ = encode_checkpoint();
   return earlier;
@@ -213,16 +223,9 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
       SLUICE_CHECK(store_state(std::move(envelope)));
       return Epoch{};
     }
-    case entry::EntryKind::kPartitionOp: {
-      if (is_op(entry.body(), CompactionOp::kBlock)) return Epoch{};
-      if (is_op(entry.body(), CompactionOp::kPublish)) {
-        SLUICE_TRY(PublishPrefix op, decode_publish(entry.body()));
-        SLUICE_CHECK(publish(std::move(op)));
-        return Epoch{};
-      }
-      SLUICE_TRY(const PartitionOp op, decode_op(entry.body()));
-      return apply_op(op);
-    }
+    case entry::EntryKind::kPartitionOp:
+    case entry::EntryKind::kTransactionEnd:
+      return apply_op_entry(entry);
     case entry::EntryKind::kGap:
       add_gap({header.base_offset, header.next_offset});
       return Epoch{};
@@ -230,6 +233,28 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
       break;
   }
   return fail(Errc::kMalformed, fmt::format("op {}: an entry of kind '{}' is invalid in a partition", header.op, to_string(header.kind)));
+}
+
+Result<Epoch> PartitionState::apply_op_entry(const entry::EntryView& entry) {
+  const entry::EntryHeader& header = entry.header();
+  if (is_op(entry.body(), CompactionOp::kBlock)) return Epoch{};
+  if (is_op(entry.body(), CompactionOp::kPublish)) {
+    SLUICE_TRY(PublishPrefix op, decode_publish(entry.body()));
+    SLUICE_CHECK(publish(std::move(op)));
+    return Epoch{};
+  }
+  if (is_aborted_block(entry.body())) {
+    SLUICE_TRY(const std::vector<AbortedRange> ranges, decode_aborted_block(entry.body()));
+    transactions_.aborted().move_to_block(header.op, ranges);
+    return Epoch{};
+  }
+  SLUICE_TRY(const PartitionOp op, decode_op(entry.body()));
+  const auto* end = std::get_if<EndTransaction>(&op);
+  if ((end != nullptr) != (header.kind == entry::EntryKind::kTransactionEnd))
+    return fail(Errc::kMalformed, fmt::format("op {}: the body does not fit an entry of kind '{}'", header.op, to_string(header.kind)));
+  if (transaction_of(op) == nullptr) return apply_op(op);
+  end != nullptr ? transactions_.end(*end, header) : transactions_.begin(std::get<BeginTransaction>(op), header);
+  return Epoch{};
 }
 
 Result<void> PartitionState::store_state(StateEnvelope envelope) {
@@ -283,6 +308,7 @@ void PartitionState::add_gap(OffsetRange gap) {
 void PartitionState::trim(Offset floor) {
   floor_offset_ = floor;
   if (floor >= prefix_.end) prefix_.blocks = {};
+  transactions_.aborted().forget_below(std::max(floor, prefix_.end));
   const auto live = std::ranges::upper_bound(gaps_, std::max(floor, prefix_.end), {}, &OffsetRange::to);
   if (live - gaps_.begin() > kTrimmedGapsKept) gaps_.erase(gaps_.begin(), live - kTrimmedGapsKept);
 }

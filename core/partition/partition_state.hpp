@@ -17,6 +17,7 @@
 #include "core/partition/op.hpp"
 #include "core/partition/position.hpp"
 #include "core/partition/producer_table.hpp"
+#include "core/partition/transaction_index.hpp"
 
 namespace sluice::partition {
 
@@ -38,6 +39,8 @@ class PartitionState {
   [[nodiscard]] Offset next_offset() const { return next_offset_; }
   // One past the newest record that is still stored, or the floor if there is none. Only gaps lie between it and next_offset().
   [[nodiscard]] Offset records_end() const;
+  // The first record of the oldest open transaction, but at least the floor; next_offset() if none is open. It never decreases.
+  [[nodiscard]] Offset stable_offset() const;
   [[nodiscard]] Offset floor_offset() const { return floor_offset_; }  // everything below is trimmed
   [[nodiscard]] TimestampUs last_timestamp() const { return last_timestamp_; }
   [[nodiscard]] const std::map<std::string, GroupPosition, std::less<>>& consumers() const { return consumers_; }
@@ -50,6 +53,7 @@ class PartitionState {
   [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
   [[nodiscard]] const ProducerTable& producers() const { return producers_; }
+  [[nodiscard]] const TransactionIndex& transactions() const { return transactions_; }
   [[nodiscard]] const CompactedPrefix& prefix() const { return prefix_; }
   [[nodiscard]] const GroupPosition* consumer(std::string_view group) const;
   [[nodiscard]] const SourcePosition* source(std::string_view connector) const;
@@ -68,6 +72,7 @@ class PartitionState {
   // These answer the epoch of the tenure that begins with it, or 0.
   Result<Epoch> apply_body(const entry::EntryView& entry);
   Result<Epoch> apply_op(const PartitionOp& op);
+  Result<Epoch> apply_op_entry(const entry::EntryView& entry);
   [[nodiscard]] Result<void> check_commit(const CommitOffset& commit) const;
   [[nodiscard]] Result<void> check_forget(const ForgetSplit& forget) const;
   [[nodiscard]] Result<void> check_place(const std::string& group, Offset start) const;
@@ -94,6 +99,7 @@ class PartitionState {
   std::vector<OffsetRange> gaps_;
   ClientTable clients_;
   ProducerTable producers_;
+  TransactionIndex transactions_;
   Op deferred_op_;  // see deferred_from(); 0 if nothing is deferred
   ByteVector deferred_checkpoint_;
 };

@@ -59,6 +59,12 @@ struct OffsetRange {
   friend bool operator==(const OffsetRange&, const OffsetRange&) = default;
 };
 
+// Which records of Kafka transactions a read returns.
+enum class Isolation : std::uint8_t {
+  kCommitted,    // stops at the oldest open transaction, and skips aborted records
+  kUncommitted,  // all of them
+};
+
 // Where the records of a partition went. Cumulative since `start_offset`; each commit carries all of it, and apply refuses a commit
 // whose sum is not committed_next - start_offset. `sluice connector audit` recomputes it from the log.
 struct Accounting {

@@ -79,6 +79,9 @@ std::span<const ErrorInfo> outcome_codes() {
        "move the connector back. To keep the older version, install it on all nodes or pin it with `plugin_version`. A failover waits up "
        "to 10 s for a starting node with a newer version, and then takes the newest one left. A node that lacks a pinned version rejects "
        "that edit, and can still run the connector with its previous settings until you upgrade or restart it."},
+      {"pipeline.open_transaction", kRetry,
+       "A sink reads only committed records, so it waits at the first record of an open Kafka transaction. It continues when the producer "
+       "ends the transaction, when `transaction.timeout.ms` passes, or when a producer with the same `transactional.id` starts."},
       {"pipeline.origin_changed", kInvalidInput,
        "The settings that identify the source's server have changed, so its stored position could skip records. Run `sluice state reset "
        "KEY` to start over, or `sluice state keep KEY` if the same data has only moved. After a reset, the records that were read stay in "

@@ -9,10 +9,10 @@
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_acls.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_client_quotas.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_delegation_token.hpp"
-#include "runtime/modules/kafka_api/protocol/messages/absent/describe_transactions.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_user_scram_credentials.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/list_partition_reassignments.hpp"
-#include "runtime/modules/kafka_api/protocol/messages/absent/list_transactions.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/add_offsets_to_txn.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/add_partitions_to_txn.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/alter_configs.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/api_versions.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/create_partitions.hpp"
@@ -27,6 +27,8 @@
 #include "runtime/modules/kafka_api/protocol/messages/describe_producers.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/describe_quorum.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/describe_topic_partitions.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/describe_transactions.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/end_txn.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/fetch.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/find_coordinator.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/heartbeat.hpp"
@@ -37,6 +39,7 @@
 #include "runtime/modules/kafka_api/protocol/messages/list_config_resources.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/list_groups.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/list_offsets.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/list_transactions.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/metadata.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/offset_commit.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/offset_delete.hpp"
@@ -46,6 +49,7 @@
 #include "runtime/modules/kafka_api/protocol/messages/sasl_authenticate.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/sasl_handshake.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/sync_group.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/txn_offset_commit.hpp"
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
 #include "runtime/modules/kafka_api/protocol/wire.hpp"
 
@@ -116,11 +120,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace sluice::kafka_api;
   const sluice::Bytes input(reinterpret_cast<const std::byte*>(data), size);
   if (const auto header = decode_request_header(input))
-    check_requests<AlterConfigsRequest, ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest, CreateTopicsRequest,
-                   DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
-                   DescribeClusterRequest, DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest,
-                   DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
-                   DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
+    check_requests<AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, TxnOffsetCommitRequest, AlterConfigsRequest,
+                   ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteGroupsRequest,
+                   DeleteRecordsRequest, DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+                   DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
+                   DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest, DescribeTransactionsRequest,
+                   DescribeUserScramCredentialsRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
                    IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
                    ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
                    OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest,

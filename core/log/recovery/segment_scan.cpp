@@ -42,7 +42,7 @@ bool is_before(const ScanRequest& request, const entry::EntryHeader& header) {
   return request.from_op ? header.op < *request.from_op : header.next_offset <= request.from_offset;
 }
 bool is_wanted(const ScanRequest& request, const entry::EntryHeader& header) {
-  return request.from_op || header.kind == entry::EntryKind::kMessages || header.kind == entry::EntryKind::kGap;
+  return request.from_op || header.takes_offsets();
 }
 
 bool is_indexed(const IndexEntry& indexed, const entry::EntryHeader& header) {

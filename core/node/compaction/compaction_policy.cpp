@@ -81,7 +81,8 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
   const Offset unread = std::min(partition.unread, partition.held.value_or(partition.unread));
   const metadata::KafkaTimeLimits limits = metadata::kafka_time_limits(options);
   const Offset old_end = end_of_old_records(partition, limits.min_compaction_lag, now);
-  CompactionVerdict verdict{.end = std::max(released.offset, std::min(old_end, options.retention.wait_for_consumers ? unread : old_end))};
+  const Offset allowed_end = std::min({old_end, candidate.stable, options.retention.wait_for_consumers ? unread : old_end});
+  CompactionVerdict verdict{.end = std::max(released.offset, allowed_end)};
   if (has_elapsed(options.tombstone_age, prefix.aging_since, now)) verdict.tombstones_end = std::min(prefix.aging_end, unread);
 
   std::uint64_t active_bytes = partition.size_bytes;
@@ -102,7 +103,7 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
   const bool pays = verdict.end == partition.next || freed_bytes >= prefix_bytes;
   // The maximum lag overrides the cost of a pass, but does not hurry one that a sink holds back.
   const auto deadline = pass_deadline(limits);
-  const bool is_overdue = deadline && verdict.end >= old_end && has_elapsed(*deadline, waits_since, now);
+  const bool is_overdue = deadline && verdict.end >= std::min(old_end, candidate.stable) && has_elapsed(*deadline, waits_since, now);
   const bool has_work = verdict.end > released.offset || has_expired_tombstone;
   const bool active_has_records = partition.next > (partition.whole.empty() ? released.offset : partition.whole.back().next_offset);
   const bool must_age = limits.min_compaction_lag && old_end < partition.next && active_has_records &&

@@ -50,6 +50,7 @@ struct CompactionCandidate {
   Retained partition{};
   TimestampUs active_since{};  // of the active segment
   std::uint64_t growth_bytes = kCompactionGrowthBytes;
+  Offset stable{UINT64_MAX};  // a pass stops before an open transaction
 };
 [[nodiscard]] CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const CompactionCandidate& candidate,
                                                  const partition::CompactedPrefix& prefix, TimestampUs now);

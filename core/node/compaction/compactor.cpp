@@ -62,7 +62,8 @@ CompactionVerdict Compactor::judge() const {
   std::optional<Retained> stored = partition_.stored();
   if (!stored) return {};
   const TimestampUs now = partition_.options.retention_time ? partition_.options.retention_time() : partition_.clock.wall();
-  const CompactionCandidate candidate{*std::move(stored), group().segment_since().value_or(now), growth_bytes()};
+  const CompactionCandidate candidate{*std::move(stored), group().segment_since().value_or(now), growth_bytes(),
+                                      partition_.state.stable_offset()};
   return judge_compaction(partition_.options.topic, candidate, partition_.state.prefix(), now);
 }
 
@@ -122,7 +123,7 @@ void Compactor::plan(const CompactionVerdict& verdict, Offset rolled_at) {
       metadata::kafka_time_limits(topic).min_compaction_lag ||
       (topic.retention.wait_for_consumers && (!partition_.state.consumers().empty() || !held_offsets(partition_.state).empty()));
   PassPlan plan{.from = view->first_offset,
-                .end = std::max(view->first_offset, waits ? verdict.end : rolled_at),
+                .end = std::max(view->first_offset, waits ? verdict.end : std::min(rolled_at, partition_.state.stable_offset())),
                 .tombstones_end = verdict.tombstones_end,
                 .codec = topic.compression,
                 .key_bytes = partition_.options.compaction_queue->key_bytes(),

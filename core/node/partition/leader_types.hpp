@@ -31,7 +31,9 @@ struct OffsetBounds {
   Offset next{};                               // the next record gets this offset
   Offset end{};                                // one past the last record or transaction marker, or `first` if there is none
   std::vector<partition::OffsetRange> gaps{};  // the long ones, and those that begin below `first`
-  bool ends_with_marker = false;
+  bool ends_with_marker = false;               // true also if the offsets before `end` may belong to a transaction
+  Offset stable{};                             // as `end`, but at most the first record of an open transaction
+  Offset uncommitted_end{};                    // `end` is this or `stable`, depending on the isolation
 
   // True if a reader at `position` is in range and has nothing to read.
   [[nodiscard]] bool is_at_end(Offset position) const { return end <= position && position <= next; }
@@ -44,7 +46,7 @@ struct OffsetBounds {
 };
 
 struct PartitionView;
-[[nodiscard]] OffsetBounds bounds_of(const PartitionView& view);
+[[nodiscard]] OffsetBounds bounds_of(const PartitionView& view, partition::Isolation isolation = partition::Isolation::kUncommitted);
 
 struct LeaderAppend {
   Offset base_offset{};

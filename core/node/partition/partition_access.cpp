@@ -39,7 +39,7 @@ void PartitionAccess::append(AppendRequest request, ProposeDone done) {
 void PartitionAccess::propose(const partition::PartitionOp& op, Completion<PartitionView> done,
                               std::optional<partition::RequestId> request) {
   if (agent_ == nullptr) return host_.propose(op, std::move(done), request);
-  const bool reads_view = !std::holds_alternative<partition::CommitOffset>(op);
+  const bool reads_view = !std::holds_alternative<partition::CommitOffset>(op) && partition::transaction_of(op) == nullptr;
   agent_->submit({.kind = RequestKind::kOperation, .body = share(encode(op)), .number = request}, reads_view,
                  with_local_view(host_, std::move(done)));
 }
@@ -54,7 +54,7 @@ void PartitionAccess::read(const ReadRequest& request, Completion<ReadOutcome> d
   if (request.wait_max.count() > 0) {
     // None will arrive on a full disk, and an empty result would hide that from a sink.
     const Result<PartitionView> now = host_.inspect();
-    auto behind = agent_ != nullptr && now && request.from >= now->state->next_offset() ? host_.lacks_space() : std::nullopt;
+    auto behind = agent_ != nullptr && now && request.from >= now->state->stable_offset() ? host_.lacks_space() : std::nullopt;
     return behind ? done(fail(*std::move(behind))) : host_.read(request, std::move(done));
   }
   when_current(std::move(done), [request](PartitionHost& host, auto then) { host.read(request, std::move(then)); });

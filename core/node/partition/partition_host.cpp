@@ -110,7 +110,9 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   }
   if (numbered) done = requests_.begin(request.draft.header(), std::move(done));
   if (sequenced) done = producers_.begin(request.draft.header(), std::move(done));
-  append_draft(std::move(request.draft), options_.topic.enforce_fsync, std::move(done));
+  // A commit must not outlive the records or the end of its transaction.
+  const bool must_sync = options_.topic.enforce_fsync || request.draft.header().has(entry::flag::kTransactional);
+  append_draft(std::move(request.draft), must_sync, std::move(done));
 }
 
 void PartitionHost::append_draft(entry::EntryDraft draft, bool must_sync, ProposeDone done) {
@@ -219,7 +221,8 @@ Result<void> PartitionHost::admit_forget(const partition::ForgetSplit& forget) {
 
 void PartitionHost::propose(const partition::PartitionOp& op, Completion<PartitionView> done, std::optional<partition::RequestId> request) {
   if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
-  auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(op));
+  const bool is_end = std::holds_alternative<partition::EndTransaction>(op);
+  auto draft = entry::EntryDraft::operation(is_end ? entry::EntryKind::kTransactionEnd : entry::EntryKind::kPartitionOp, encode(op));
   if (!draft) return done(fail(std::move(draft).error()));
   done = group_.confirming_refusals(std::move(done));
   if (request) draft->set_request(request->client, request->number);
@@ -239,7 +242,9 @@ void PartitionHost::propose(const partition::PartitionOp& op, Completion<Partiti
   if (auto full = no_room_for(op)) return answer(fail(std::move(*full)));
   if (auto admitted = admit(op); !admitted) return answer(fail(std::move(admitted).error()));
   if (request) answer = requests_.begin(draft->header(), std::move(answer));
-  append_draft(*std::move(draft), options_.topic.enforce_fsync, std::move(answer));
+  const bool is_transactional = partition::transaction_of(op) != nullptr;
+  if (is_transactional) answer = producers_.begin(op, std::move(answer));
+  append_draft(*std::move(draft), options_.topic.enforce_fsync || is_transactional, std::move(answer));
 }
 
 Result<void> PartitionHost::apply(const entry::EntryView& entry) {
@@ -266,6 +271,7 @@ void PartitionHost::on_commit() {
   if (std::exchange(published_, false)) group_.request_checkpoint();
   apply_retention();
   compactor_->on_commit();
+  move_aborted_ranges();
 }
 
 void PartitionHost::on_warning(const Error& error) {

@@ -58,13 +58,17 @@ struct AppendRequest {
 
 struct ReadRequest {
   Offset from{};
-  std::uint64_t bytes_max = 1ULL << 20;  // after decompression; at least one entry is returned even if larger
-  std::chrono::milliseconds wait_max{0};
+  std::uint64_t bytes_max = 1ULL << 20;   // after decompression; at least one entry is returned even if larger
+  std::chrono::milliseconds wait_max{0};  // waits for the stable offset to pass `from`, whatever the isolation
+  partition::Isolation isolation = partition::Isolation::kCommitted;
+
+  [[nodiscard]] ReadRequest without_wait() const { return {.from = from, .bytes_max = bytes_max, .isolation = isolation}; }
 };
 struct ReadOutcome {
-  // Batches and gaps in order, or one block of the compacted prefix. The first may begin before `from`.
+  // Batches and gaps in order, or one block of the compacted prefix. The first may begin before `from`. A gap stands in for each
+  // transaction marker, and for each aborted batch that the isolation hides.
   std::vector<entry::SharedEntry> entries;
-  Offset high_watermark;  // one past the newest committed offset
+  Offset high_watermark;  // one past the newest committed offset that the isolation allows
   Offset gap_end{};       // compaction has left no record between `from` and this offset
   // Set by a read of the compacted prefix: its end, and the number of records in the blocks after the returned one.
   Offset prefix_end{};
@@ -116,6 +120,7 @@ class PartitionHost final : public StateMachine {
     std::function<TimestampUs()> retention_time = {};  // as NodeClock::retention_time; empty: the host's clock
     // Lets the log retry its waiting writes once although only the reserve is left, because a trim has to follow them.
     std::function<void()> use_reserve = {};
+    std::size_t aborted_ranges_per_block = partition::kAbortedRangesPerBlock;
   };
   // `log` was opened and replayed into `state`. `peers`: as for a GroupHost.
   PartitionHost(Options options, std::unique_ptr<log::EntryLog> log, partition::PartitionState state, Shard& shard, const Clock& clock,
@@ -195,6 +200,13 @@ class PartitionHost final : public StateMachine {
   [[nodiscard]] Result<void> admit_forget(const partition::ForgetConnector& forget);
   [[nodiscard]] Result<void> admit_forget(const partition::ForgetSplit& forget);
   void read_now(const ReadRequest& request, Completion<ReadOutcome> done);
+  // partition_transactions.cpp
+  struct FilteredRead;
+  [[nodiscard]] Offset readable_end(const ReadRequest& request) const;
+  void apply_isolation(const ReadRequest& request, ReadOutcome outcome, Completion<ReadOutcome> done);
+  void load_aborted_blocks(std::unique_ptr<FilteredRead> filtered);
+  void move_aborted_ranges();
+
   // partition_prefix.cpp
   [[nodiscard]] bool lacks_records() const;
   [[nodiscard]] Offset first_offset() const;
@@ -250,6 +262,8 @@ class PartitionHost final : public StateMachine {
   Op released_op_;
   mutable FutureDates dates_{clock_};  // readers update it too: the clock can go back while nothing is written
   bool published_ = false;             // a compacted prefix, since the last on_commit()
+  bool moving_aborted_ = false;
+  std::pair<Op, std::vector<partition::AbortedRange>> aborted_block_;  // the one that was read last
   RecordAges record_ages_;
   Offset start_gap_end_;  // of the gap that a start after a power loss appends; 0 if there is none
   std::unique_ptr<Compactor> compactor_;

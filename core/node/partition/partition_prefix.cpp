@@ -36,7 +36,7 @@ Offset PartitionHost::first_offset() const {
 
 void PartitionHost::read_prefix(const ReadRequest& request, Completion<ReadOutcome> done) {
   const partition::CompactedPrefix& prefix = state_.prefix();
-  ReadOutcome outcome{.entries = {}, .high_watermark = state_.next_offset(), .prefix_end = prefix.end};
+  ReadOutcome outcome{.entries = {}, .high_watermark = readable_end(request), .prefix_end = prefix.end};
   const auto blocks = prefix.blocks_from(request.from);
   if (blocks.empty()) {
     outcome.gap_end = prefix.end;
@@ -47,7 +47,7 @@ void PartitionHost::read_prefix(const ReadRequest& request, Completion<ReadOutco
   auto on_read = [this, request, op, outcome, done = std::move(done)](Result<std::vector<entry::SharedEntry>> entries) mutable {
     // A later pass or a trim may have deleted the block meanwhile.
     const auto now = state_.prefix().blocks_from(std::max(request.from, state_.floor_offset()));
-    if (!entries && (now.empty() || now.front().op != op)) return read({request.from, request.bytes_max}, std::move(done));
+    if (!entries && (now.empty() || now.front().op != op)) return read(request.without_wait(), std::move(done));
     if (!entries) {
       group_.mend(entries.error());
       return done(fail(std::move(entries).error().with("partition", options_.name)));

@@ -43,8 +43,8 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
     return done(
         fail(Errc::kReplicaBehind, fmt::format("{}: this replica is still copying the records at offset {}", options_.name, request.from)));
   }
-  if (request.from < next) return read_now(request, std::move(done));
-  if (request.wait_max.count() <= 0) return done(ReadOutcome{{}, next});
+  if (request.from < readable_end(request)) return read_now(request, std::move(done));
+  if (request.wait_max.count() <= 0) return done(ReadOutcome{{}, readable_end(request)});
   wait_for_records(request, std::move(done));
 }
 
@@ -53,17 +53,17 @@ void PartitionHost::read_now(const ReadRequest& request, Completion<ReadOutcome>
   log::ReadRequest from_log{.from = request.from, .up_to = group_.commit(), .bytes_max = request.bytes_max, .cursor = std::nullopt};
   const auto cursor = std::ranges::find(cursors_, request.from, &log::ReadCursor::offset);
   if (cursor != cursors_.end()) from_log.cursor = *cursor;
-  const Offset high_watermark = state_.next_offset();
+  const Offset high_watermark = readable_end(request);
   auto answer = [this, request, high_watermark, done = std::move(done)](Result<log::ReadResult> outcome) mutable {
     if (!outcome) {
       group_.mend(outcome.error());
       // Retention may have passed the reader between the check and the read.
       if (!outcome.error().is(log::Errc::kOutOfRange)) return done(fail(std::move(outcome).error().with("partition", options_.name)));
-      if (request.from < state_.prefix().end) return read({request.from, request.bytes_max}, std::move(done));
+      if (request.from < state_.prefix().end) return read(request.without_wait(), std::move(done));
       return done(fail(out_of_range_error(options_.name, request.from, view().first_offset, state_.next_offset())));
     }
     remember_cursor(outcome->cursor);
-    done(ReadOutcome{std::move(outcome->entries), high_watermark});
+    apply_isolation(request, {std::move(outcome->entries), high_watermark}, std::move(done));
   };
   group_.log().read(from_log, group_.tracked<log::ReadResult>(std::move(answer)));
 }
@@ -87,7 +87,7 @@ void PartitionHost::wait_for_records(const ReadRequest& request, Completion<Read
   const WaiterKey key(request.from, next_waiter_++);
   const Shard::TimerId timer = shard_.after(request.wait_max, [this, key] {
     auto expired = waiters_.extract(key);
-    if (!expired.empty()) expired.mapped().done(ReadOutcome{{}, state_.next_offset()});
+    if (!expired.empty()) expired.mapped().done(ReadOutcome{{}, state_.stable_offset()});
   });
   waiters_.emplace(key, Waiter{request, std::move(done), timer});
 }
@@ -95,11 +95,14 @@ void PartitionHost::wait_for_records(const ReadRequest& request, Completion<Read
 void PartitionHost::wake_waiters() {
   watchers_.wake();
   // An answer may read and wait again, but for nothing that is there now.
-  const Offset next = state_.next_offset();
+  const Offset next = state_.stable_offset();
   while (!waiters_.empty() && waiters_.begin()->second.request.from < next) {
     auto woken = waiters_.extract(waiters_.begin());
     shard_.cancel(woken.mapped().timer);
-    read_now(woken.mapped().request, std::move(woken.mapped().done));
+    Waiter& waiter = woken.mapped();
+    // A trim can pass a reader that waits for an open transaction.
+    waiter.request.from < state_.floor_offset() ? read(waiter.request, std::move(waiter.done))
+                                                : read_now(waiter.request, std::move(waiter.done));
   }
 }
 
@@ -122,7 +125,7 @@ void PartitionHost::offset_for_time(TimestampUs at, Completion<Offset> done) {
   auto answer = [this, at, published = state_.prefix().published_op, done = std::move(done)](Result<Offset> outcome) mutable {
     if (published != state_.prefix().published_op) return offset_for_time(at, std::move(done));
     if (!outcome) return done(fail(std::move(outcome).error().with("partition", options_.name)));
-    done(std::max({*outcome, first_offset(), state_.prefix().end}));
+    done(std::max({std::min(*outcome, state_.stable_offset()), first_offset(), state_.prefix().end}));
   };
   group_.log().offset_for_time(at, group_.commit(), group_.tracked<Offset>(std::move(answer)));
 }

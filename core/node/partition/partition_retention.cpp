@@ -121,7 +121,7 @@ void PartitionHost::read_record_times(const RecordAges::Range& wanted) {
     if (!options_.compaction_queue) return finish(measure());
     options_.compaction_queue->io().submit(std::move(measure), std::move(finish));
   };
-  read({.from = wanted.from}, record_ages_.lifetime().guard(std::move(on_read)));
+  read({.from = wanted.from, .isolation = partition::Isolation::kUncommitted}, record_ages_.lifetime().guard(std::move(on_read)));
 }
 
 void PartitionHost::apply_retention(bool confirmed) {

@@ -45,7 +45,21 @@ bool ProducerAdmission::is_next(const partition::PartitionState& state, const en
   return admitted.has_value();
 }
 
+// A batch behind the end of its transaction would never be decided, or would join the next transaction.
+Result<void> ProducerAdmission::check_transaction(const partition::TransactionIndex& applied, entry::ProducerSequence batch) const {
+  SLUICE_CHECK(applied.check(batch));
+  if (!batch.is_transactional) return {};
+  const std::uint64_t number = applied.find(batch.id)->ref.number;
+  for (auto [at, end] = transaction_ops_.equal_range(batch.id); at != end; ++at) {
+    if (number >= at->second.closes_below) continue;
+    return fail(at->second.epoch > batch.epoch ? partition::Errc::kFenced : partition::Errc::kTransactionState,
+                fmt::format("the transaction of producer {} has ended", batch.id));
+  }
+  return {};
+}
+
 Result<void> ProducerAdmission::check_next(const partition::PartitionState& state, entry::ProducerSequence batch, TimestampUs now) {
+  SLUICE_CHECK(check_transaction(state.transactions(), batch));
   if (const auto found = in_flight_.find(batch.id); found != in_flight_.end()) {
     const InFlight& last = found->second.back();
     return partition::check_follows(batch, last.batch.epoch, partition::sequence_after(last.batch.first, last.count));
@@ -88,6 +102,16 @@ ProposeDone ProducerAdmission::begin(const entry::EntryHeader& header, ProposeDo
     std::vector<ProposeDone> retries = finish(batch, count);
     done(outcome);
     for (ProposeDone& retry : retries) retry(outcome);
+  };
+}
+
+ProposeDone ProducerAdmission::begin(const partition::PartitionOp& transaction_op, ProposeDone done) {
+  const partition::TransactionRef& ref = *partition::transaction_of(transaction_op);
+  const bool is_end = std::holds_alternative<partition::EndTransaction>(transaction_op);
+  const auto at = transaction_ops_.emplace(ref.producer_id, TransactionOp{ref.epoch, ref.number + (is_end ? 1 : 0)});
+  return [this, at, done = std::move(done)](Result<Proposed> outcome) mutable {
+    transaction_ops_.erase(at);
+    done(std::move(outcome));
   };
 }
 

@@ -46,6 +46,7 @@ Result<std::string> recover_member(const config::DaemonConfig& daemon, const std
   if (!confirmed) {
     return table.text() +
            "\nRecovery keeps these logs. Acknowledged records that only other nodes hold are lost.\n"
+           "A Kafka transaction may then be committed in some of its partitions and missing in others.\n"
            "Nothing was changed. Stop all other nodes for good, then repeat with --accept-loss.";
   }
   SLUICE_CHECK(node::leave_cluster(storage::posix_storage(), data_dir));

@@ -127,7 +127,6 @@ class Listener::Impl {
 
   void add_handlers(Dispatcher& dispatcher) {
     add_produce(dispatcher, broker_, context_->counters);
-    add_init_producer_id(dispatcher);
     add_fetch(dispatcher, broker_, context_->response_memory);
     add_list_offsets(dispatcher, broker_, search_);
     add_offset_for_leader_epoch(dispatcher, broker_);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/sink/sink_lag.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 #include <algorithm>
@@ -79,6 +80,23 @@ plugin::Condition moved_keys(const client::TopicName& name, TimestampUs since) {
           .since = since};
 }
 
+// Only information: a healthy Flink job keeps a transaction open from one checkpoint to the next.
+std::optional<plugin::Condition> blocking_transaction(const PartitionStatus& shown, const client::PartitionInfo& partition,
+                                                      TimestampUs now) {
+  constexpr std::int64_t kShownAfterUs = 1'000'000;
+  const auto& open = partition.open_transaction;
+  if (!open || now - open->since < kShownAfterUs) return std::nullopt;
+  const std::string topic = client::to_string(shown.topic);
+  return plugin::Condition{
+      .code = "pipeline.open_transaction",
+      .subject = fmt::format("{} {}", topic, shown.partition),
+      .severity = plugin::Severity::kInfo,
+      .text = fmt::format("offsets {} to {} of partition {} of {} wait for the open Kafka transaction `{}`", partition.next_offset,
+                          open->log_end, shown.partition, topic, clean_text(open->transactional_id, 249)),
+      .hint = "The sink continues when the transaction ends or times out. Starting a producer with the same transactional.id aborts it.",
+      .since = open->since};
+}
+
 }  // namespace
 
 std::optional<TimestampUs> RecordTimes::find(const store::Store& store, const client::PartitionInfo& partition, Offset from,
@@ -115,6 +133,7 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       if (shown == nullptr) continue;
       const bool is_mirror = partition.hold_of(config.key) != nullptr || !status.tables.empty();
       if (is_mirror && shown->accounting.expired > 0) status.conditions.push_back(expired_changes(config.key, *shown, status.since));
+      if (auto blocked = blocking_transaction(*shown, partition, now)) status.conditions.push_back(*std::move(blocked));
       shown->high_watermark = std::max({shown->high_watermark, partition.next_offset, shown->committed_next});
       shown->lag_records = count_records(store, partition, shown->committed_next, shown->high_watermark);
       if (shown->lag_records == 0) shown->oldest_at.reset();

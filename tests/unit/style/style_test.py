@@ -103,7 +103,7 @@ INCLUDES.update({
     "runtime/modules/kafka_api": MODULE + ["core/entry", "core/metadata", "core/partition/gaps.hpp"],
     **dict.fromkeys((f"runtime/modules/kafka_api/{part}" for part in ("protocol", "broker", "groups", "handlers")),
                     CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/partition/gaps.hpp", "core/storage/io_queue.hpp",
-                              "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"]),
+                              "core/backup/coordinator_topic.hpp", "core/partition/errc.hpp", "core/partition/op.hpp", "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"]),
     "runtime/modules/registry": MODULE,
     "runtime/modules/registry/server": CLIENT + ["core/backup/schema_topic.hpp", "codec/value", "runtime/api/http", "runtime/transform",
                                                  "runtime/config/kafka_topics.hpp"],

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "core/node/errc.hpp"
+#include "core/partition/errc.hpp"
 #include "runtime/base/logging.hpp"
 
 namespace sluice::kafka_api {
@@ -50,6 +51,7 @@ Refusal to_refusal(const Error& error) {
   if (error.is(Log::kOutOfSequence)) return with(ErrorCode::kOutOfOrderSequenceNumber);
   if (error.is(Log::kDuplicateNoResult)) return with(ErrorCode::kDuplicateSequenceNumber);
   if (error.is(Log::kFenced)) return with(ErrorCode::kInvalidProducerEpoch);
+  if (error.is(partition::Errc::kTransactionState)) return with(ErrorCode::kInvalidTxnState);
   if (error.is(Log::kBusy)) return with(ErrorCode::kNotEnoughReplicas);
   // Fetch responses have no message, so the operator needs the log.
   logging::Logger().warn("a Kafka request failed: {}", error.to_string());

@@ -44,6 +44,10 @@ struct LedPartition {
   return static_cast<std::int32_t>(view.value() & INT32_MAX);
 }
 
+[[nodiscard]] constexpr client::Isolation isolation_of(std::int8_t isolation_level) {
+  return isolation_level == 1 ? client::Isolation::kCommitted : client::Isolation::kUncommitted;
+}
+
 // Checks the caller's rights before the topic's existence, so that a limited key learns nothing about other streams.
 [[nodiscard]] Outcome<const Topic*> find_topic(const TopicSet& topics, const Caller& caller, http::Role role, std::string_view name);
 // `epoch` is the leader epoch that the client knows, or -1.

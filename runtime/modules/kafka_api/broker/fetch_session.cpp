@@ -64,9 +64,11 @@ void FetchSession::finish(const FetchRequest& request, FetchResponse& response) 
     std::erase_if(topic.partitions, [&](const auto& sent) {
       Partition& known = topics_.at(topic.topic).at(sent.partition_index);
       const bool is_same = sent.error_code == ErrorCode::kNone && sent.records.value_or(Bytes()).empty() &&
-                           sent.high_watermark == known.high_watermark && sent.log_start_offset == known.log_start_offset;
+                           sent.high_watermark == known.high_watermark && sent.last_stable_offset == known.last_stable_offset &&
+                           sent.log_start_offset == known.log_start_offset;
       // The end of an error is a change too.
       known.high_watermark = sent.error_code == ErrorCode::kNone ? sent.high_watermark : -1;
+      known.last_stable_offset = sent.last_stable_offset;
       known.log_start_offset = sent.log_start_offset;
       return is_same && is_incremental(request);
     });

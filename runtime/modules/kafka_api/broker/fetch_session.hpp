@@ -30,6 +30,7 @@ class FetchSession {
     FetchRequest::FetchTopic::FetchPartition wanted{};
     // As last sent.
     std::int64_t high_watermark = -1;
+    std::int64_t last_stable_offset = -1;
     std::int64_t log_start_offset = -1;
   };
 

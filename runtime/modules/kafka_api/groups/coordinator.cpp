@@ -5,6 +5,8 @@
 
 #include "core/client/leader_client.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/modules/kafka_api/groups/transactions/step_sender.hpp"
 
 namespace sluice::kafka_api {
 namespace {
@@ -14,6 +16,8 @@ constexpr std::chrono::seconds kGroupRetryDelay{1};
 constexpr std::chrono::minutes kGroupCleanupInterval{1};
 // Consumers get this long to return before a new coordinator expires their groups.
 constexpr std::chrono::minutes kGroupExpiryGrace{10};
+constexpr std::chrono::hours kTransactionSweepInterval{1};
+constexpr std::chrono::seconds kTransactionSweepRetry{5};
 
 // The time of one term. It starts at zero and skips stalls of the process or its disk, during which members could not send heartbeats.
 class TermClock {
@@ -40,7 +44,9 @@ class TermClock {
 }  // namespace
 
 GroupCoordinator::GroupCoordinator(client::Client& client, client::LeaderClient& leader, const GroupLimits& limits)
-    : leader_(leader), log_(client, leader), limits_(limits), thread_([this](const std::stop_token& stop) { run(stop); }) {}
+    : client_(client), leader_(leader), log_(client, leader), limits_(limits), thread_([this](const std::stop_token& stop) {
+        run(stop);
+      }) {}
 
 std::optional<client::PartitionRef> GroupCoordinator::partition() {
   const std::lock_guard lock(mutex_);
@@ -87,8 +93,8 @@ GroupError GroupCoordinator::refusal() {
 }
 
 void GroupCoordinator::finish_call(std::unique_lock<std::mutex>& lock) {
-  if (appending_ || table_->has_records()) return wake();
-  GroupOutbox replies = table_->take_output().replies;
+  if (appending_ || table_->has_work()) return wake();
+  GroupOutbox replies = table_->groups().take_output().replies;
   lock.unlock();
   replies.deliver();
 }
@@ -121,7 +127,9 @@ void GroupCoordinator::run(const std::stop_token& stop) {
     const auto found = find_topic().value_or(std::nullopt);
     std::string failure;
     if (const auto term = current_term(found)) {
-      const Result<void> served = serve(*term, stop);
+      const std::shared_ptr<StepSender> sender = make_sender();
+      const Result<void> served = serve(*term, *sender, stop);
+      sender->stop();
       resign();
       if (!served && holds(*term) && !stop.stop_requested()) failure = served.error().to_string();
     }
@@ -134,47 +142,82 @@ void GroupCoordinator::run(const std::stop_token& stop) {
   }
 }
 
-Result<void> GroupCoordinator::serve(const GroupLog::Term& term, const std::stop_token& stop) {
-  SLUICE_TRY(GroupSnapshots stored, log_.load(term));
-  logging::Logger().info("this node coordinates the consumer groups; loaded {} group(s)", stored.size());
+// The sender has requests only while the term's table is loaded.
+std::shared_ptr<StepSender> GroupCoordinator::make_sender() {
+  const auto on_delivered = [this](const TransactionStep& step) {
+    std::unique_lock lock(mutex_);
+    GroupOutbox replies = table_->on_delivered(step);
+    if (table_->has_work()) wake();
+    lock.unlock();
+    replies.deliver();
+  };
+  const auto on_open = [this](client::PartitionRef partition, std::span<const partition::TransactionRef> open) {
+    const std::lock_guard lock(mutex_);
+    table_->sweep(partition, open);
+    wake();
+  };
+  return std::make_shared<StepSender>(client_, leader_, StepSender::Callbacks{on_delivered, on_open});
+}
+
+Result<void> GroupCoordinator::serve(const GroupLog::Term& term, StepSender& sender, const std::stop_token& stop) {
+  SLUICE_TRY(LoadedCoordinator stored, log_.load(term));
+  logging::Logger().info("this node coordinates the consumer groups; loaded {} group(s) and {} transactional id(s)", stored.groups.size(),
+                         stored.transactions.size());
   TermClock clock;
-  auto table = std::make_unique<GroupTable>(std::move(stored), limits_, system_random(), clock.now());
+  auto table = std::make_unique<TransactionTable>(std::move(stored), leader_.cluster_id(), limits_, system_random(), clock.now());
   {
     const std::lock_guard lock(mutex_);
     table_ = std::move(table);
     view_ = term.view;
+    has_work_ = true;
     failure_.clear();
     loaded_.notify_all();
   }
   Clock::Monotonic next_cleanup = kGroupCleanupInterval;
+  Clock::Monotonic next_sweep{};
   while (!stop.stop_requested() && holds(term)) {
+    std::vector<std::string> timed_out;
     {
       std::unique_lock lock(mutex_);
       woken_.wait_for(lock, stop, kGroupTick, [this] { return std::exchange(has_work_, false); });
-      if (clock.advance()) table_->advance(clock.now());
+      if (clock.advance()) timed_out = table_->advance(clock.now());
     }
+    for (const std::string& id : timed_out)
+      logging::Logger().info("aborting the Kafka transaction `{}`: it was open for longer than transaction.timeout.ms",
+                             clean_text(id, 249));
     if (const Clock::Monotonic elapsed = clock.now().monotonic; elapsed >= next_cleanup) {
       next_cleanup = elapsed + kGroupCleanupInterval;
       clean_up(elapsed >= kGroupExpiryGrace ? std::optional(clock.steady_wall()) : std::nullopt);
     }
-    SLUICE_CHECK(replicate(term));
+    SLUICE_CHECK(replicate(term, sender));
+    if (const Clock::Monotonic elapsed = clock.now().monotonic; elapsed >= next_sweep)
+      next_sweep = elapsed + (start_sweep(sender) ? kTransactionSweepInterval : kTransactionSweepRetry);
   }
   return {};
 }
 
+bool GroupCoordinator::start_sweep(StepSender& sender) {
+  const auto partitions = log_.user_partitions();
+  if (!partitions) return false;
+  for (const client::PartitionRef partition : *partitions) sender.find_open(partition);
+  return true;
+}
+
 // After a failure `appending_` stays set, so that no call replies from the table before resign() drops it.
-Result<void> GroupCoordinator::replicate(const GroupLog::Term& term) {
+Result<void> GroupCoordinator::replicate(const GroupLog::Term& term, StepSender& sender) {
   std::unique_lock lock(mutex_);
-  GroupTable::Output output = table_->take_output();
+  TransactionTable::Output output = table_->take_output();
   appending_ = !output.records.empty();
   lock.unlock();
-  if (const auto stored = log_.append(term, output.records); !stored) {
+  const Result<Offset> stored = log_.append(term, output.records);
+  if (!stored) {
     output.replies.deliver(holds(term) ? GroupError::kCoordinatorNotAvailable : GroupError::kNotCoordinator);
     return fail(stored.error());
   }
   lock.lock();
   appending_ = false;
   lock.unlock();
+  for (TransactionStep& step : output.take_steps(*stored)) sender.send(std::move(step));
   output.replies.deliver();
   return {};
 }
@@ -184,8 +227,9 @@ void GroupCoordinator::clean_up(std::optional<TimestampUs> expire_at) {
   std::vector<std::string> expired;
   {
     const std::lock_guard lock(mutex_);
-    if (catalog) table_->drop_deleted_topics(*catalog);
-    if (expire_at) expired = table_->expire_groups(*expire_at);
+    if (catalog) table_->groups().drop_deleted_topics(*catalog);
+    if (expire_at) expired = table_->groups().expire_groups(*expire_at);
+    if (expire_at) table_->expire_ids(*expire_at);
   }
   for (const std::string& id : expired) {
     logging::Logger().info("deleting consumer group '{}' and its offsets: it was unused for longer than kafka_api.offsets_retention", id);
@@ -194,7 +238,7 @@ void GroupCoordinator::clean_up(std::optional<TimestampUs> expire_at) {
 
 void GroupCoordinator::resign() {
   std::unique_lock lock(mutex_);
-  const std::unique_ptr<GroupTable> table = std::move(table_);
+  const std::unique_ptr<TransactionTable> table = std::move(table_);
   appending_ = false;
   lock.unlock();
   if (table) table->abandon().deliver(GroupError::kNotCoordinator);

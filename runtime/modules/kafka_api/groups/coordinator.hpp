@@ -5,30 +5,34 @@
 #include <memory>
 #include <mutex>
 #include <thread>
+#include <tuple>
 
 #include "runtime/modules/kafka_api/groups/group_log.hpp"
-#include "runtime/modules/kafka_api/groups/state/group_table.hpp"
+#include "runtime/modules/kafka_api/groups/transactions/transaction_table.hpp"
 
 namespace sluice::kafka_api {
 
-// Serves the groups while this node leads their partition. Calls change the table on the caller's thread. The coordinator's own thread
-// loads the table, replicates its changes and keeps its time. Thread-safe.
+class StepSender;
+
+// Serves the groups and transactions while this node leads their partition. Calls change the table on the caller's thread. The
+// coordinator's own thread loads the table, replicates its changes and keeps its time. Thread-safe.
 class GroupCoordinator {
  public:
   GroupCoordinator(client::Client& client, client::LeaderClient& leader, const GroupLimits& limits);
 
-  // Calls a method of the table, or replies with kNotCoordinator, kLoadInProgress or kCoordinatorNotAvailable. The reply runs inside this
-  // call or on the coordinator's thread. Does not block.
-  template <typename Parameter, typename T>
+  // Calls a method of the GroupTable or the TransactionTable, or replies with kNotCoordinator, kLoadInProgress or kCoordinatorNotAvailable.
+  // The reply runs inside this call or on the coordinator's thread. Does not block.
+  template <typename Table, typename Parameter, typename T>
   // NOLINTNEXTLINE(performance-unnecessary-value-param): it is moved into the methods that take it by value
-  void call(void (GroupTable::*method)(Parameter, GroupReply<T>), std::remove_cvref_t<Parameter> argument,
+  void call(void (Table::*method)(Parameter, GroupReply<T>), std::remove_cvref_t<Parameter> argument,
             std::type_identity_t<GroupReply<T>> reply) {
     std::unique_lock lock(mutex_);
     if (const GroupError error = refusal(); error != GroupError::kNone) {
       lock.unlock();
       return reply(T{.error = error});
     }
-    ((*table_).*method)(std::forward<Parameter>(argument), std::move(reply));
+    Table& table = std::get<Table&>(std::tie(*table_, table_->groups()));
+    (table.*method)(std::forward<Parameter>(argument), std::move(reply));
     finish_call(lock);
   }
 
@@ -55,11 +59,15 @@ class GroupCoordinator {
   [[nodiscard]] std::optional<GroupLog::Term> current_term(std::optional<client::PartitionRef> partition) const;
   [[nodiscard]] bool holds(const GroupLog::Term& term) const;
   void run(const std::stop_token& stop);
-  [[nodiscard]] Result<void> serve(const GroupLog::Term& term, const std::stop_token& stop);
-  [[nodiscard]] Result<void> replicate(const GroupLog::Term& term);
+  [[nodiscard]] std::shared_ptr<StepSender> make_sender();
+  [[nodiscard]] Result<void> serve(const GroupLog::Term& term, StepSender& sender, const std::stop_token& stop);
+  [[nodiscard]] Result<void> replicate(const GroupLog::Term& term, StepSender& sender);
+  // Returns false if it must be tried again.
+  [[nodiscard]] bool start_sweep(StepSender& sender);
   void clean_up(std::optional<TimestampUs> expire_at);
   void resign();
 
+  client::Client& client_;
   client::LeaderClient& leader_;
   GroupLog log_;
   const GroupLimits limits_;
@@ -69,8 +77,8 @@ class GroupCoordinator {
   std::condition_variable loaded_;
   bool has_work_ = false;
   std::optional<client::PartitionRef> partition_;
-  std::unique_ptr<GroupTable> table_;  // null unless loaded; only the thread replaces it
-  View view_{};                        // of the table
+  std::unique_ptr<TransactionTable> table_;  // null unless loaded; only the thread replaces it
+  View view_{};                              // of the table
   bool appending_ = false;
   std::string failure_;  // why the last load or append failed; empty once a load succeeds
   std::jthread thread_;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/kafka_api/groups/group_log.hpp"
 
+#include "core/backup/coordinator_topic.hpp"
 #include "core/base/clock.hpp"
 #include "core/client/answer.hpp"
 #include "core/client/client.hpp"
@@ -27,7 +28,7 @@ Result<std::vector<metadata::Topic>> catalog_topics(client::LeaderClient& leader
 }  // namespace
 
 const client::TopicName& group_topic() {
-  static const client::TopicName kName{std::string(metadata::kInternalStream), "kafka-groups"};
+  static const client::TopicName kName = backup::coordinator_topic();
   return kName;
 }
 
@@ -47,25 +48,25 @@ Result<client::PartitionRef> GroupLog::create() {
   return fail(created.error());
 }
 
-Result<GroupSnapshots> GroupLog::load(const Term& term) {
+Result<LoadedCoordinator> GroupLog::load(const Term& term) {
   SLUICE_TRY(const Offset end, append(term, {marker_record()}));
   const auto ask_bounds = [&](auto done) { leader_.current_bounds(term.partition, std::move(done)); };
   SLUICE_TRY(const client::OffsetBounds bounds, client::Answer<client::OffsetBounds>::wait(kGroupLogTimeout, ask_bounds));
-  GroupSnapshots groups;
+  LoadedCoordinator loaded;
   client::ReadRequest request{.from = bounds.first, .records_max = 100'000, .whole_entries = true};
   const auto ask_records = [&](auto done) { leader_.read(term.partition, term.view, request, std::move(done)); };
   while (request.from < end) {
     SLUICE_TRY(client::LeaderRead stored, client::Answer<client::LeaderRead>::wait(kGroupLogTimeout, ask_records));
     SLUICE_TRY(const client::ReadResult read, stored.decode());
     for (const client::LogRecord& found : read.records) {
-      if (auto applied = replay_group_record(found.record.key.value_or(Bytes()), found.record.payload, groups); !applied) {
+      if (auto applied = loaded.replay(found.offset, found.record.key.value_or(Bytes()), found.record.payload); !applied) {
         return fail(std::move(applied).error().with("offset", std::to_string(found.offset.value())));
       }
     }
     if (read.next <= request.from) return fail(sluice::Errc::kInternal, "the log of the consumer groups ends before its marker");
     request.from = read.next;
   }
-  return groups;
+  return loaded;
 }
 
 Result<Offset> GroupLog::append(const Term& term, const std::vector<GroupRecord>& records) {
@@ -73,7 +74,7 @@ Result<Offset> GroupLog::append(const Term& term, const std::vector<GroupRecord>
   Offset end{};
   for (auto next = records.begin(); next != records.end();) {
     client::AppendBatch batch;
-    for (; next != records.end() && batch.size_bytes() < kGroupBatchBytes; ++next) {
+    for (; next != records.end() && (batch.size_bytes() < kGroupBatchBytes || std::prev(next)->joins_next); ++next) {
       const std::optional<Bytes> value = next->value ? std::optional<Bytes>(*next->value) : std::nullopt;
       SLUICE_CHECK(batch.add({.id = {}, .key = Bytes(next->key), .payload = value, .origin_timestamp = now, .headers = {}}));
     }
@@ -91,6 +92,16 @@ Result<std::map<client::TopicName, Incarnation>> GroupLog::catalog() {
   std::map<client::TopicName, Incarnation> incarnations;
   for (const metadata::Topic& topic : topics) incarnations.emplace(topic.name, topic.incarnation);
   return incarnations;
+}
+
+Result<std::vector<client::PartitionRef>> GroupLog::user_partitions() {
+  SLUICE_TRY(const auto topics, catalog_topics(leader_));
+  std::vector<client::PartitionRef> partitions;
+  for (const metadata::Topic& topic : topics) {
+    if (topic.name.stream == metadata::kInternalStream) continue;
+    for (const GroupId group : topic.groups) partitions.push_back({group});
+  }
+  return partitions;
 }
 
 }  // namespace sluice::kafka_api

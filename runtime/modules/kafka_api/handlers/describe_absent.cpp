@@ -7,10 +7,8 @@
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_acls.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_client_quotas.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_delegation_token.hpp"
-#include "runtime/modules/kafka_api/protocol/messages/absent/describe_transactions.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/describe_user_scram_credentials.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/absent/list_partition_reassignments.hpp"
-#include "runtime/modules/kafka_api/protocol/messages/absent/list_transactions.hpp"
 
 namespace sluice::kafka_api {
 namespace {
@@ -44,23 +42,6 @@ void describe_scram_users(const Call<DescribeUserScramCredentialsRequest>& call)
   call.respond(response);
 }
 
-void list_transactions(const Call<ListTransactionsRequest>& call) {
-  constexpr std::array<std::string_view, 8> kStates{"Empty",          "Ongoing",       "PrepareCommit", "PrepareAbort",
-                                                    "CompleteCommit", "CompleteAbort", "Dead",          "PrepareEpochFence"};
-  ListTransactionsResponse response;
-  for (const std::string& state : call.request.state_filters) {
-    if (std::ranges::find(kStates, state) == kStates.end()) response.unknown_state_filters.push_back(state);
-  }
-  call.respond(response);
-}
-
-void describe_transactions(const Call<DescribeTransactionsRequest>& call) {
-  DescribeTransactionsResponse response;
-  for (const std::string& id : call.request.transactional_ids)
-    response.transaction_states.push_back({ErrorCode::kTransactionalIdNotFound, id});
-  call.respond(response);
-}
-
 // The request is advertised only to refuse it: otherwise librdkafka waits for ever without an error. UNSUPPORTED_VERSION is the code that
 // Kafka sends when the protocol is off, so a client that can fall back to the classic protocol does.
 void refuse_consumer_protocol(const Call<ConsumerGroupHeartbeatRequest>& call) {
@@ -79,8 +60,6 @@ void add_absent_features(Dispatcher& dispatcher) {
   add_constant<ListPartitionReassignmentsRequest>(dispatcher, {});
   dispatcher.add<DescribeDelegationTokenRequest>(describe_tokens);
   dispatcher.add<DescribeUserScramCredentialsRequest>(describe_scram_users);
-  dispatcher.add<ListTransactionsRequest>(list_transactions);
-  dispatcher.add<DescribeTransactionsRequest>(describe_transactions);
   dispatcher.add<ConsumerGroupHeartbeatRequest>(refuse_consumer_protocol);
 }
 

@@ -59,8 +59,10 @@ using PartitionProducers = DescribeProducersResponse::TopicResponse::PartitionRe
 void set_producers(PartitionProducers& out, const Result<std::vector<client::ProducerStatus>>& producers) {
   out.error_code = producers ? ErrorCode::kNone : to_refusal(producers.error()).code;
   if (!producers) return;
-  for (const auto& [id, epoch, last_sequence, last_write] : *producers)
-    out.active_producers.push_back({id, epoch, last_sequence, last_write.value() / 1000, /*coordinator_epoch=*/-1});
+  for (const auto& [id, epoch, last_sequence, last_write, transaction_start] : *producers) {
+    const std::int64_t start = transaction_start ? static_cast<std::int64_t>(transaction_start->value()) : -1;
+    out.active_producers.push_back({id, epoch, last_sequence, last_write.value() / 1000, /*coordinator_epoch=*/-1, start});
+  }
 }
 
 void describe_producers(const Broker& broker, Call<DescribeProducersRequest> call, const TopicSet& topics) {

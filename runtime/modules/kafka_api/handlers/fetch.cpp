@@ -20,7 +20,6 @@ constexpr std::size_t kResponsesBytesTarget = 128U << 20;
 constexpr std::size_t kResponsesBytesMax = 192U << 20;
 constexpr std::chrono::milliseconds kResponseMemoryPoll{20};
 constexpr std::int16_t kZstdFetchVersion = 10;
-constexpr std::int8_t kReadCommitted = 1;
 constexpr std::chrono::milliseconds kFetchWaitMax = std::chrono::minutes(1);
 // On a batch without records, kafka-python 2.0 (version 4) throws, and kafka-go (version 10) restarts at offset 1.
 constexpr std::int16_t kEmptyBatchVersionMin = 11;
@@ -120,6 +119,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     std::optional<Result<client::LeaderRead>> read{};
   };
 
+  [[nodiscard]] client::Isolation isolation() const { return isolation_of(call_.request.isolation_level); }
+
   // A client that sets a limit within the listener's own keeps its order.
   [[nodiscard]] std::size_t rotation() const {
     thread_local SeededRandom random(0);
@@ -140,7 +141,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         set_error(results.back(), led.error().code);
         continue;
       }
-      if (call_.request.isolation_level == kReadCommitted) results.back().aborted_transactions.emplace();
+      // Aborted records are never sent to such a consumer, so the list stays empty.
+      if (isolation() == client::Isolation::kCommitted) results.back().aborted_transactions.emplace();
       // A negative offset becomes a huge one, which is out of range too.
       parts_.push_back({.out = &results.back(),
                         .ref = led->ref,
@@ -197,10 +199,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     });
     in_flight_ = parts_.size() + 1;
     for (Part& part : parts_) {
-      broker_.log.watch(part.ref, part.view, part.from, watcher_, [self = shared_from_this(), &part](Result<client::OffsetBounds> bounds) {
-        part.bounds = std::move(bounds);
-        self->arrive(&Fetch::start_reads);
-      });
+      broker_.log.watch(part.ref, part.view, part.from, isolation(), watcher_,
+                        [self = shared_from_this(), &part](Result<client::OffsetBounds> bounds) {
+                          part.bounds = std::move(bounds);
+                          self->arrive(&Fetch::start_reads);
+                        });
     }
     arrive(&Fetch::start_reads);
   }
@@ -244,7 +247,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
           std::max<std::size_t>(std::min(left_of(part.bytes_max, part.records.size()), left_of(bytes_max_, bytes_)), 1);
       planned += std::max(bytes, bytes_max_ / kReadsAtOnceMax);
       ++in_flight_;
-      const client::ReadRequest request{.from = part.from, .records_max = UINT32_MAX, .bytes_max = bytes, .whole_entries = true};
+      const client::ReadRequest request{
+          .from = part.from, .records_max = UINT32_MAX, .bytes_max = bytes, .whole_entries = true, .isolation = isolation()};
       broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::LeaderRead> read) {
         part.read = std::move(read);
         self->arrive(&Fetch::encode_reads);
@@ -357,8 +361,12 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       }
       if (part.out->error_code != ErrorCode::kNone) continue;
       // For a consumer inside the last gap, the log ends at its position: librdkafka reports the end only if the two are equal.
-      const Offset end = part.bounds->is_at_end(part.from) ? part.from : part.bounds->end;
-      part.out->high_watermark = part.out->last_stable_offset = static_cast<std::int64_t>(end.value());
+      const client::OffsetBounds& bounds = *part.bounds;
+      const bool is_blocked = bounds.stable < bounds.uncommitted_end;
+      const Offset end = std::max(bounds.is_at_end(part.from) ? part.from : bounds.end, bounds.uncommitted_end);
+      const Offset stable = isolation() == client::Isolation::kCommitted ? bounds.end : bounds.stable;
+      part.out->high_watermark = static_cast<std::int64_t>(end.value());
+      part.out->last_stable_offset = static_cast<std::int64_t>((is_blocked ? stable : end).value());
       part.out->log_start_offset = static_cast<std::int64_t>(part.bounds->first.value());
     }
     if (is_due_ || std::cmp_greater_equal(bytes_, call_.request.min_bytes)) return respond();

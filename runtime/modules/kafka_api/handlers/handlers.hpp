@@ -2,7 +2,7 @@
 // Each function adds the handler of one request, or of a few that belong together. The arguments outlive the dispatcher.
 //
 // DescribeLogDirs returns the data directory, the size and free space of its file system, and the size of each partition. The lists of
-// quotas, SCRAM users, reassignments and transactions are empty. Listing ACLs or delegation tokens gets the error of a broker that has them
+// quotas, SCRAM users and reassignments are empty. Listing ACLs or delegation tokens gets the error of a broker that has them
 // disabled. An unsupported call gets UNSUPPORTED_VERSION, as does version 1 of OffsetCommit.
 //
 // In a compacted topic, a record without a key gets INVALID_RECORD for its whole batch. The first batch of a fetch may exceed the request's
@@ -21,7 +21,6 @@ class TopicAdmin;
 inline constexpr std::int16_t kProduceKey = 0;
 
 void add_produce(Dispatcher& dispatcher, Broker& broker, std::shared_ptr<Counters> counters);
-void add_init_producer_id(Dispatcher& dispatcher);
 void add_fetch(Dispatcher& dispatcher, Broker& broker, const MemoryAccount& responses);
 void add_list_offsets(Dispatcher& dispatcher, Broker& broker, TimeSearch& search);
 void add_offset_for_leader_epoch(Dispatcher& dispatcher, Broker& broker);

@@ -20,6 +20,7 @@ struct OffsetSearch {
   OffsetResult* result;
   TimeSearch::Query query;
   bool has_bounds = false;
+  Offset visible_end{};  // as in Kafka, a match from here on is not reported
 };
 
 // The lowest special timestamp that is accepted in a version of the request.
@@ -30,14 +31,14 @@ std::int64_t lowest_timestamp(std::int16_t version) {
 }
 
 void run_searches(TimeSearch& search, const std::vector<OffsetSearch>& searches) {
-  for (const auto& [result, query, has_bounds] : searches) {
+  for (const auto& [result, query, has_bounds, visible_end] : searches) {
     if (!has_bounds) continue;
     const auto found = search.find(query);
     // Unlike a timeout, this code is retried by all clients.
     result->error_code = found                              ? ErrorCode::kNone
                          : found.error().is(Errc::kTimeout) ? ErrorCode::kLeaderNotAvailable
                                                             : to_refusal(found.error()).code;
-    if (!found || !*found) {
+    if (!found || !*found || (*found)->offset >= visible_end) {
       result->leader_epoch = -1;
       continue;
     }
@@ -47,18 +48,22 @@ void run_searches(TimeSearch& search, const std::vector<OffsetSearch>& searches)
 }
 
 client::Completion<client::OffsetBounds> use_bounds(std::shared_ptr<void> pending, OffsetResult& result, std::int64_t timestamp,
-                                                    OffsetSearch* search) {
-  return [pending = std::move(pending), &result, timestamp, search](Result<client::OffsetBounds> bounds) mutable {
+                                                    client::Isolation isolation, OffsetSearch* search) {
+  return [pending = std::move(pending), &result, timestamp, isolation, search](Result<client::OffsetBounds> bounds) mutable {
     const std::shared_ptr<void> released = std::move(pending);
     if (!bounds) {
       result.error_code = to_refusal(bounds.error()).code;
-    } else if (search != nullptr) {
+      return;
+    }
+    const Offset end = isolation == client::Isolation::kCommitted ? bounds->stable : bounds->end;
+    if (search != nullptr) {
+      search->visible_end = end;
       search->query.first = bounds->first;
       search->query.next = bounds->end;
       search->has_bounds = true;
     } else {
       result.error_code = ErrorCode::kNone;
-      result.offset = static_cast<std::int64_t>((timestamp == kLatestOffset ? bounds->end : bounds->first).value());
+      result.offset = static_cast<std::int64_t>((timestamp == kLatestOffset ? end : bounds->first).value());
     }
   };
 }
@@ -106,7 +111,8 @@ void list_offsets(Broker& broker, TimeSearch& search, Call<ListOffsetsRequest> c
         const bool log_time = led->topic->stored.options.timestamp_type == metadata::TimestampType::kLogAppendTime;
         by_time = &searches->emplace_back(&result, TimeSearch::Query{led->ref, log_time, {}, {}, timestamp, deadline});
       }
-      broker.log.current_bounds(led->ref, use_bounds(pending, result, timestamp, by_time));
+      broker.log.current_bounds(led->ref,
+                                use_bounds(pending, result, timestamp, isolation_of(pending->call.request.isolation_level), by_time));
     }
   }
 }

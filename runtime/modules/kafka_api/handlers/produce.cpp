@@ -93,7 +93,6 @@ class Production {
  private:
   static Outcome<void> check_request(const ProduceRequest& request) {
     if (request.acks < -1 || request.acks > 1) return refuse(ErrorCode::kInvalidRequiredAcks, "acks must be 0, 1 or all");
-    if (request.transactional_id) return refuse(ErrorCode::kTransactionalIdAuthorizationFailed, "Sluice does not support transactions");
     return {};
   }
 
@@ -117,6 +116,8 @@ class Production {
                                         .allows_zstd = pending_->call.version >= kZstdProduceVersion,
                                         .allows_extended_names = broker_.log.feature_level() >= metadata::FeatureLevel::kRowBlocks,
                                         .refused_records = &refused_records_});
+    if (batch && batch->producer && batch->producer->is_transactional && !pending_->call.request.transactional_id)
+      return refuse(ErrorCode::kTransactionalIdAuthorizationFailed, "the batch is transactional, but the request has no transactional id");
     if (batch) bytes_ += batch->records.size_bytes();
     return batch;
   }

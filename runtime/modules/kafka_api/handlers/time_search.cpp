@@ -29,7 +29,11 @@ Result<TimeSearch::Scan> TimeSearch::scan(const Query& query, Range& range, bool
   for (int reads = 0; at < range.to && !(is_new && reads == kReadsPerRange); ++reads) {
     if (stop_.stop_requested() || std::chrono::steady_clock::now() > query.deadline)
       return fail(Errc::kTimeout, "the search by timestamp has not finished yet");
-    const client::ReadRequest request{.from = at, .records_max = UINT32_MAX, .bytes_max = kScanReadBytes, .whole_entries = true};
+    const client::ReadRequest request{.from = at,
+                                      .records_max = UINT32_MAX,
+                                      .bytes_max = kScanReadBytes,
+                                      .whole_entries = true,
+                                      .isolation = client::Isolation::kUncommitted};
     const auto read = client_.read(query.partition, request);
     // The client retries with new bounds. An out-of-range error would make it give up.
     if (!read && read.error().is(client::Errc::kOutOfRange)) return fail(Errc::kTimeout, "retention overtook the search by timestamp");

@@ -37,7 +37,8 @@ constexpr int kZstdBatchCodec = 4;
 constexpr std::size_t kRefusedRecordsMax = 10'000;
 constexpr std::size_t kCompressedRecordsBytesMin = 128;  // above the size of a marker, which must stay uncompressed
 constexpr std::int16_t kLogAppendTimeBit = 0x08;
-constexpr int kTransactionBits = 0x30;
+constexpr int kTransactionalBit = 0x10;
+constexpr int kControlBit = 0x20;
 constexpr std::int64_t kNoTimestamp = -1;
 
 std::uint32_t batch_crc(Bytes batch) {
@@ -57,8 +58,8 @@ Outcome<void> check_envelope(Bytes bytes) {
     return invalid_batch("a partition of a Produce request must hold exactly one whole batch");
   if (load_be<std::uint32_t>(&bytes[batch_at::kCrc]) != batch_crc(bytes))
     return refuse(ErrorCode::kCorruptMessage, "the batch does not match its checksum");
-  if ((load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kTransactionBits) != 0)
-    return invalid_batch("Sluice does not support transactions");
+  if ((load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kControlBit) != 0)
+    return invalid_batch("a client may not write a control batch");
   return {};
 }
 
@@ -288,6 +289,10 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
     out.producer = {id, load_be<std::int16_t>(&bytes[batch_at::kProducerEpoch]), load_be<std::int32_t>(&bytes[batch_at::kFirstSequence])};
     if (out.producer->epoch < 0 || out.producer->first < 0) return invalid_batch("the batch has a producer id, but no epoch or sequence");
   }
+  if ((load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kTransactionalBit) != 0) {
+    if (!out.producer) return invalid_batch("the batch is transactional, but has no producer id");
+    out.producer->is_transactional = true;
+  }
   Bytes records = bytes.subspan(batch_at::kRecords);
   Outcome<std::string> inflated;
   if (const int codec = load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kCodecMask; codec != 0) {
@@ -329,7 +334,7 @@ void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch) {
   OpenBatch batch(out, offset, kNoTimestamp);
   batch.add(marker, kNoTimestamp, SIZE_MAX);
   batch.finish(offset.next(), {.leader_epoch = leader_epoch});
-  store_be(&out[start + batch_at::kAttributes], std::int16_t{kTransactionBits});
+  store_be(&out[start + batch_at::kAttributes], std::int16_t{kTransactionalBit | kControlBit});
   store_be(&out[start + batch_at::kProducerId], std::int64_t{0});
   store_be(&out[start + batch_at::kProducerEpoch], std::int16_t{0});
   store_be(&out[start + batch_at::kCrc], batch_crc(Bytes(out).subspan(start)));

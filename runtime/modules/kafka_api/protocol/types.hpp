@@ -73,8 +73,10 @@ enum class ErrorCode : std::int16_t {
   kOutOfOrderSequenceNumber = 45,
   kDuplicateSequenceNumber = 46,
   kInvalidProducerEpoch = 47,
+  kInvalidTxnState = 48,
   kTransactionalIdAuthorizationFailed = 53,
   kSecurityDisabled = 54,
+  kOperationNotAttempted = 55,
   kKafkaStorageError = 56,
   kSaslAuthenticationFailed = 58,
   kDelegationTokenAuthDisabled = 61,
@@ -91,12 +93,14 @@ enum class ErrorCode : std::int16_t {
   kFencedInstanceId = 82,
   kGroupSubscribedToTopic = 86,
   kInvalidRecord = 87,
+  kUnstableOffsetCommit = 88,
   kResourceNotFound = 91,
   kDuplicateResource = 92,
   kUnknownTopicId = 100,
   kTransactionalIdNotFound = 105,
   kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
+  kInvalidRegularExpression = 128,
 };
 
 // An error for a Kafka client. Not every response has a field for the message.

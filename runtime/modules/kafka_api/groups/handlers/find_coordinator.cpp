@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/base/logging.hpp"
-#include "runtime/base/text.hpp"
 #include "runtime/modules/kafka_api/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -24,20 +23,7 @@ FindCoordinatorResponse locate_coordinator(const Broker& broker, const Caller& c
   return {.node_id = *leadership->member, .host = std::move(address.host), .port = address.port};
 }
 
-}  // namespace
-
-void handle_find_coordinator(GroupService service, Call<FindCoordinatorRequest> call) {
-  if (call.request.key_type == kTransactionKeyType) {
-    constexpr const char* kWhy = "Sluice does not support transactions; remove transactional.id from the producer's settings";
-    // Java's producer shows only the error's code.
-    logging::Logger().warn("refused the Kafka client at {} with the transactional id `{}`: {}", call.caller->peer.host,
-                           clean_text(call.request.key, 249), kWhy);
-    // Clients retry the other errors that would fit.
-    return call.respond(no_coordinator(ErrorCode::kTransactionalIdAuthorizationFailed, kWhy));
-  }
-  if (call.request.key_type != kGroupKeyType) {
-    return call.respond(no_coordinator(ErrorCode::kInvalidRequest, "Sluice coordinates only consumer groups"));
-  }
+void find_or_create_coordinator(GroupService service, Call<FindCoordinatorRequest> call) {
   if (const auto partition = service.coordinator.partition()) {
     return call.respond(locate_coordinator(service.broker, *call.caller, *partition));
   }
@@ -49,6 +35,25 @@ void handle_find_coordinator(GroupService service, Call<FindCoordinatorRequest> 
     }
     service.coordinator.await_load(std::chrono::seconds(1));
     call.respond(locate_coordinator(service.broker, *call.caller, *partition));
+  });
+}
+
+}  // namespace
+
+bool is_coordinated_elsewhere(const Broker& broker, const Topic& coordinator_topic) {
+  const auto leadership = broker.log.leadership(*coordinator_topic.partition(0));
+  const client::Members members = broker.log.members();
+  return leadership && leadership->member && *leadership->member != members.self && members.reachable.at(*leadership->member);
+}
+
+void handle_find_coordinator(GroupService service, Call<FindCoordinatorRequest> call) {
+  if (call.request.key_type == kGroupKeyType) return find_or_create_coordinator(service, std::move(call));
+  if (call.request.key_type != kTransactionKeyType)
+    return call.respond(no_coordinator(ErrorCode::kInvalidRequest, "Sluice coordinates only consumer groups and transactions"));
+  with_current_topics(service.broker, std::move(call), [service](Call<FindCoordinatorRequest> ready, const TopicSetPtr&) {
+    const Outcome<void> allowed = check_may_transact(service.broker, *ready.caller, ready.request.key);
+    if (!allowed) return ready.respond(no_coordinator(allowed.error().code, allowed.error().message));
+    find_or_create_coordinator(service, std::move(ready));
   });
 }
 

@@ -20,6 +20,13 @@ void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator
   add(handle_offset_delete);
   add(handle_offset_fetch);
   add(handle_sync_group);
+  add(handle_init_producer_id);
+  add(handle_add_partitions_to_txn);
+  add(handle_add_offsets_to_txn);
+  add(handle_txn_offset_commit);
+  add(handle_end_txn);
+  add(handle_describe_transactions);
+  add(handle_list_transactions);
 }
 
 }  // namespace sluice::kafka_api

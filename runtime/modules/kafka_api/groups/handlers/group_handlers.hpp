@@ -8,7 +8,7 @@ class Dispatcher;
 class GroupCoordinator;
 struct SinkGroups;
 
-// Registers FindCoordinator and the group and offset requests.
+// Registers FindCoordinator and the requests about groups, offsets and transactions.
 void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator, const SinkGroups& sinks);
 
 }  // namespace sluice::kafka_api

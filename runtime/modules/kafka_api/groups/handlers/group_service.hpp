@@ -5,17 +5,24 @@
 #include "runtime/modules/kafka_api/broker/broker.hpp"
 #include "runtime/modules/kafka_api/groups/coordinator.hpp"
 #include "runtime/modules/kafka_api/groups/sink_groups.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/add_offsets_to_txn.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/add_partitions_to_txn.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/delete_groups.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/describe_groups.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/describe_transactions.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/end_txn.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/find_coordinator.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/heartbeat.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/init_producer_id.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/join_group.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/leave_group.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/list_groups.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/list_transactions.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/offset_commit.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/offset_delete.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/offset_fetch.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/sync_group.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/txn_offset_commit.hpp"
 
 namespace sluice::kafka_api {
 
@@ -42,6 +49,20 @@ void handle_offset_delete(GroupService service, Call<OffsetDeleteRequest> call);
 void handle_offset_fetch(GroupService service, Call<OffsetFetchRequest> call);
 void handle_sync_group(GroupService service, Call<SyncGroupRequest> call);
 
+void handle_init_producer_id(GroupService service, Call<InitProducerIdRequest> call);
+void handle_add_partitions_to_txn(GroupService service, Call<AddPartitionsToTxnRequest> call);
+void handle_add_offsets_to_txn(GroupService service, Call<AddOffsetsToTxnRequest> call);
+void handle_txn_offset_commit(GroupService service, Call<TxnOffsetCommitRequest> call);
+void handle_end_txn(GroupService service, Call<EndTxnRequest> call);
+void handle_describe_transactions(GroupService service, Call<DescribeTransactionsRequest> call);
+void handle_list_transactions(GroupService service, Call<ListTransactionsRequest> call);
+
+// Refuses a caller that may not write, and a log below feature level 5. Logs the second, because most clients show only the code.
+// The node must have read the catalog since the request arrived.
+[[nodiscard]] Outcome<void> check_may_transact(const Broker& broker, const Caller& caller, std::string_view transactional_id);
+// True if a reachable node other than this one leads the topic.
+[[nodiscard]] bool is_coordinated_elsewhere(const Broker& broker, const Topic& coordinator_topic);
+
 [[nodiscard]] inline ErrorCode to_code(GroupError error) {
   return static_cast<ErrorCode>(error);
 }
@@ -53,6 +74,10 @@ void handle_sync_group(GroupService service, Call<SyncGroupRequest> call);
 template <typename Request>
 [[nodiscard]] GroupCaller group_caller(const Call<Request>& call) {
   return {call.request.group_id, scope_of(*call.caller)};
+}
+
+[[nodiscard]] inline bool may_write(const Caller& caller) {
+  return caller.key.role >= http::Role::kReadWrite;
 }
 
 [[nodiscard]] inline ByteVector to_byte_vector(std::string_view text) {

@@ -61,11 +61,7 @@ void handle_list_groups(GroupService service, Call<ListGroupsRequest> call) {
   with_current_topics(service.broker, std::move(call), [service](Call<ListGroupsRequest> ready, const TopicSetPtr& topics) {
     const auto topic = topics->hidden.find(group_topic());
     if (topic == topics->hidden.end()) return list_without_coordinator(service, ready);
-    const auto leadership = service.broker.log.leadership(*topic->second.partition(0));
-    const client::Members members = service.broker.log.members();
-    if (leadership && leadership->member && *leadership->member != members.self && members.reachable.at(*leadership->member)) {
-      return ready.respond({});
-    }
+    if (is_coordinated_elsewhere(service.broker, topic->second)) return ready.respond({});
     list_local_groups(service, std::move(ready));
   });
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// OffsetCommit and TxnOffsetCommit.
 #include "runtime/modules/kafka_api/broker/existing_topic.hpp"
-#include "runtime/modules/kafka_api/groups/handlers/group_service.hpp"
+#include "runtime/modules/kafka_api/groups/handlers/transaction_requests.hpp"
 
 namespace sluice::kafka_api {
 namespace {
@@ -9,10 +10,11 @@ namespace {
 constexpr std::chrono::milliseconds kFirstOffsetWait{200};
 
 // A commit that waits for its partitions' first offsets, which show whether it passes over deleted records. [connection's thread]
+template <typename Request>
 struct PendingCommit {
   GroupCoordinator& coordinator;
-  Call<OffsetCommitRequest> call;
-  OffsetCommitResponse response{};
+  Call<Request> call;
+  typename Request::Response response{};
   PendingErrors errors{};
   CommitCall commit{};
   std::vector<client::PartitionRef> partitions{};  // by item
@@ -20,18 +22,25 @@ struct PendingCommit {
   bool submitted = false;
 };
 
-// A recent catalog can still list a topic that has been recreated.
-bool knows_committed_topics(const Broker& broker, const TopicSet& topics, const OffsetCommitRequest& request) {
+template <typename Request>
+bool knows_committed_topics(const Broker& broker, const TopicSet& topics, const Request& request) {
   return std::ranges::all_of(request.topics, [&](const auto& named) {
-    const Topic* topic = topics.find(named.name);
-    const auto exists = [&](const auto& partition) { return topic->partition(partition.partition_index).has_value(); };
-    return topic != nullptr && broker.client.is_there(*topic->partition(0)) && std::ranges::all_of(named.partitions, exists);
+    return std::ranges::all_of(named.partitions,
+                               [&](const auto& given) { return has_live_partition(broker, topics, named.name, given.partition_index); });
   });
 }
 
-void resolve_commit(PendingCommit& pending, const TopicSet& topics) {
-  const OffsetCommitRequest& request = pending.call.request;
-  pending.commit.from = {group_caller(pending.call), {request.member_id, request.group_instance_id}, request.generation_id_or_member_epoch};
+std::int32_t generation_of(const OffsetCommitRequest& request) {
+  return request.generation_id_or_member_epoch;
+}
+std::int32_t generation_of(const TxnOffsetCommitRequest& request) {
+  return request.generation_id;
+}
+
+template <typename Request>
+void resolve_commit(PendingCommit<Request>& pending, const TopicSet& topics) {
+  const Request& request = pending.call.request;
+  pending.commit.from = {group_caller(pending.call), {request.member_id, request.group_instance_id}, generation_of(request)};
   pending.response.topics.reserve(request.topics.size());
   for (const auto& named : request.topics) {
     const auto topic = find_existing_topic(topics, *pending.call.caller, http::Role::kReadOnly, named.name);
@@ -53,15 +62,27 @@ void resolve_commit(PendingCommit& pending, const TopicSet& topics) {
   }
 }
 
-void submit_commit(const std::shared_ptr<PendingCommit>& pending) {
+template <typename Request>
+void submit_commit(const std::shared_ptr<PendingCommit<Request>>& pending) {
   if (std::exchange(pending->submitted, true)) return;
-  pending->coordinator.call(&GroupTable::commit, std::move(pending->commit), [pending](const GroupBatchStatus& result) {
+  const auto respond = [pending](const GroupBatchStatus& result) {
     pending->errors.fill(result);
     pending->call.respond(pending->response);
-  });
+  };
+  if constexpr (std::same_as<Request, TxnOffsetCommitRequest>) {
+    const Request& request = pending->call.request;
+    const Caller& caller = *pending->call.caller;
+    call_as_writer(
+        pending->coordinator, caller, &TransactionTable::commit_offsets,
+        {transaction_caller(caller, request.transactional_id, {request.producer_id, request.producer_epoch}), std::move(pending->commit)},
+        respond);
+  } else {
+    pending->coordinator.call(&GroupTable::commit, std::move(pending->commit), respond);
+  }
 }
 
-void await_first_offsets(const Broker& broker, const std::shared_ptr<PendingCommit>& pending) {
+template <typename Request>
+void await_first_offsets(const Broker& broker, const std::shared_ptr<PendingCommit<Request>>& pending) {
   pending->awaited = pending->partitions.size();
   if (pending->awaited == 0) return pending->call.respond(pending->response);  // without creating the group
   // The timer belongs to the exchange, which `pending` owns.
@@ -80,17 +101,27 @@ void await_first_offsets(const Broker& broker, const std::shared_ptr<PendingComm
   }
 }
 
-}  // namespace
-
-void handle_offset_commit(GroupService service, Call<OffsetCommitRequest> call) {
-  with_recent_topics(service.broker, std::move(call), std::bind_front(knows_committed_topics, std::cref(service.broker)),
-                     [service](Call<OffsetCommitRequest> ready, const TopicSetPtr& topics) {
-                       const auto pending = std::make_shared<PendingCommit>(PendingCommit{service.coordinator, std::move(ready)});
+template <typename Request>
+void handle_commit(GroupService service, Call<Request> call) {
+  with_recent_topics(service.broker, std::move(call), std::bind_front(knows_committed_topics<Request>, std::cref(service.broker)),
+                     [service](Call<Request> ready, const TopicSetPtr& topics) {
+                       const auto pending =
+                           std::make_shared<PendingCommit<Request>>(PendingCommit<Request>{service.coordinator, std::move(ready)});
                        resolve_commit(*pending, *topics);
                        if (!service.sinks.sink_of(pending->call.request.group_id)) return await_first_offsets(service.broker, pending);
                        pending->errors.fill({.error = GroupError::kGroupAuthorizationFailed});
                        pending->call.respond(pending->response);
                      });
+}
+
+}  // namespace
+
+void handle_offset_commit(GroupService service, Call<OffsetCommitRequest> call) {
+  handle_commit(service, std::move(call));
+}
+
+void handle_txn_offset_commit(GroupService service, Call<TxnOffsetCommitRequest> call) {
+  handle_commit(service, std::move(call));
 }
 
 }  // namespace sluice::kafka_api

@@ -72,11 +72,22 @@ DescribeResult sink_offsets(const Broker& broker, const Caller& caller, const st
   return result;
 }
 
+// The client retries until the transaction has ended.
+void hide_unstable_offsets(std::vector<FetchedTopic>& fetched, const std::set<OffsetKey>& unstable, const TopicSet& topics) {
+  for (FetchedTopic& named : fetched) {
+    const Topic* topic = topics.find(named.name);
+    for (FetchedOffset& offset : named.partitions) {
+      if (topic != nullptr && offset.error_code == ErrorCode::kNone && unstable.contains({topic->stored.name, offset.partition_index}))
+        offset = no_offset(offset.partition_index, ErrorCode::kUnstableOffsetCommit);
+    }
+  }
+}
+
 void respond_with_offsets(const Broker& broker, const TopicSetPtr& topics, const Call<OffsetFetchRequest>& call,
                           const DescribeResult& result) {
-  respond_without_gaps(broker, topics, call,
-                       {.topics = call.request.topics ? named_offsets(call, result, *topics) : all_offsets(result.group.offsets, *topics),
-                        .error_code = to_code(result.error)});
+  auto fetched = call.request.topics ? named_offsets(call, result, *topics) : all_offsets(result.group.offsets, *topics);
+  if (call.request.require_stable) hide_unstable_offsets(fetched, result.unstable, *topics);
+  respond_without_gaps(broker, topics, call, {.topics = std::move(fetched), .error_code = to_code(result.error)});
 }
 
 }  // namespace

@@ -27,12 +27,21 @@ enum class GroupError : std::int16_t {
   kTopicAuthorizationFailed = 29,
   kGroupAuthorizationFailed = 30,
   kInvalidRequest = 42,
+  kPolicyViolation = 44,
+  kInvalidProducerEpoch = 47,
+  kInvalidTransactionState = 48,
+  kInvalidProducerIdMapping = 49,
+  kInvalidTransactionTimeout = 50,
+  kConcurrentTransactions = 51,
+  kTransactionalIdAuthorizationFailed = 53,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,
   kMemberIdRequired = 79,
   kGroupMaxSizeReached = 81,
   kFencedInstanceId = 82,
   kGroupSubscribedToTopic = 86,
+  kProducerFenced = 90,
+  kTransactionalIdNotFound = 105,
 };
 
 // Called exactly once. It must not block.
@@ -130,6 +139,7 @@ struct DeleteOffsetsCall {
 struct DescribeResult {
   GroupError error = GroupError::kNone;
   GroupSnapshot group{};
+  std::set<OffsetKey> unstable{};  // an open transaction has an offset for these
 };
 
 struct ListCall {

@@ -3,47 +3,10 @@
 
 #include <fmt/format.h>
 
+#include "runtime/modules/kafka_api/groups/state/record_fields.hpp"
+
 namespace sluice::kafka_api {
 namespace {
-
-enum class GroupRecordKind : std::uint8_t { kMarker = 0, kMembership = 1, kOffset = 2 };
-constexpr std::uint8_t kGroupValueVersion = 1;
-
-// Reads fields in sequence. After a failure it returns zeros, and finished() is false.
-class GroupFieldReader {
- public:
-  explicit GroupFieldReader(Bytes bytes) : in_(bytes) {}
-
-  template <std::integral T>
-  T number() {
-    return in_.get<T>().value_or(0);
-  }
-  std::uint8_t at_most(std::uint8_t max) {
-    const auto value = number<std::uint8_t>();
-    require(value <= max);
-    return valid_ ? value : std::uint8_t{0};
-  }
-  bool flag() { return at_most(1) == 1; }
-  std::string text() { return std::string(as_text(in_.get_sized().value_or(Bytes()))); }
-  template <typename ReadItem>
-  void list(const ReadItem& read_item) {
-    for (auto left = number<std::uint32_t>(); left > 0 && valid_ && !in_.failed(); --left) read_item();
-  }
-  void require(bool condition) { valid_ = valid_ && condition; }
-  [[nodiscard]] bool finished() const { return valid_ && in_.finished(); }
-
- private:
-  ByteReader in_;
-  bool valid_ = true;
-};
-
-ByteVector group_record_key(GroupRecordKind kind, std::string_view group) {
-  ByteVector key;
-  ByteWriter out(key);
-  out.put(std::to_underlying(kind));
-  out.put_sized(group);
-  return key;
-}
 
 void write_group_member(ByteWriter& out, const GroupMember& member) {
   out.put<std::uint8_t>(member.instance_id ? 1 : 0);
@@ -58,9 +21,7 @@ void write_group_member(ByteWriter& out, const GroupMember& member) {
     out.put_sized(protocol.metadata);
   }
   out.put_sized(member.assignment);
-  out.put<std::uint8_t>(member.streams.all ? 1 : 0);
-  out.put(narrow<std::uint32_t>(member.streams.streams.size()));
-  for (const std::string& stream : member.streams.streams) out.put_sized(stream);
+  write_scope(out, member.streams);
 }
 
 GroupMember read_group_member(GroupFieldReader& in) {
@@ -72,8 +33,7 @@ GroupMember read_group_member(GroupFieldReader& in) {
   member.rebalance_timeout = std::chrono::milliseconds(in.number<std::uint32_t>());
   in.list([&] { member.protocols.push_back({in.text(), in.text()}); });
   member.assignment = in.text();
-  member.streams.all = in.flag();
-  in.list([&] { member.streams.streams.insert(in.text()); });
+  member.streams = read_scope(in);
   return member;
 }
 
@@ -91,26 +51,6 @@ GroupMembership read_membership(GroupFieldReader& in) {
   });
   in.require(membership.generation >= 0 && membership.members.empty() == (membership.state == GroupState::kEmpty));
   return membership;
-}
-
-CommittedOffset read_committed_offset(GroupFieldReader& in) {
-  return {.incarnation = Incarnation(in.number<std::uint64_t>()),
-          .offset = in.number<std::int64_t>(),
-          .leader_epoch = in.number<std::int32_t>(),
-          .metadata = in.text(),
-          .committed_at = TimestampUs(in.number<std::int64_t>()),
-          .expired = in.number<std::uint64_t>()};
-}
-
-template <typename T>
-Result<T> read_group_value(Bytes value, T (*read)(GroupFieldReader&)) {
-  GroupFieldReader in(value);
-  if (const auto version = in.number<std::uint8_t>(); version != kGroupValueVersion) {
-    return fail(sluice::Errc::kDecode, fmt::format("a consumer group record has version {}, which this release cannot read", version));
-  }
-  T decoded = read(in);
-  if (!in.finished()) return fail(sluice::Errc::kDecode, "a consumer group record has a malformed value");
-  return decoded;
 }
 
 }  // namespace
@@ -141,18 +81,11 @@ GroupRecord membership_record(std::string_view group, const GroupMembership* mem
 GroupRecord offset_record(std::string_view group, const OffsetKey& key, const CommittedOffset* offset) {
   GroupRecord record{.key = group_record_key(GroupRecordKind::kOffset, group)};
   ByteWriter key_out(record.key);
-  key_out.put_sized(key.topic.stream);
-  key_out.put_sized(key.topic.topic);
-  key_out.put(key.partition);
+  write_offset_key(key_out, key);
   if (offset == nullptr) return record;
   ByteWriter out(record.value.emplace());
   out.put(kGroupValueVersion);
-  out.put(offset->incarnation.value());
-  out.put(offset->offset);
-  out.put(offset->leader_epoch);
-  out.put_sized(offset->metadata);
-  out.put(offset->committed_at.value());
-  out.put(offset->expired);
+  write_committed_offset(out, *offset);
   return record;
 }
 
@@ -161,7 +94,7 @@ Result<void> replay_group_record(Bytes key, std::optional<Bytes> value, GroupSna
   const auto kind = static_cast<GroupRecordKind>(in.at_most(std::to_underlying(GroupRecordKind::kOffset)));
   const std::string id = in.text();
   OffsetKey partition;
-  if (kind == GroupRecordKind::kOffset) partition = {{in.text(), in.text()}, in.number<std::int32_t>()};
+  if (kind == GroupRecordKind::kOffset) partition = read_offset_key(in);
   if (!in.finished())
     return fail(sluice::Errc::kDecode, "a consumer group record has a malformed key, or a kind that this release cannot read");
   if (kind == GroupRecordKind::kMarker) return {};

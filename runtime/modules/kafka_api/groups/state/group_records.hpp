@@ -10,6 +10,7 @@ namespace sluice::kafka_api {
 struct GroupRecord {
   ByteVector key{};
   std::optional<ByteVector> value{};  // absent for a tombstone
+  bool joins_next = false;            // the next record must be in the same batch
 
   friend bool operator==(const GroupRecord&, const GroupRecord&) = default;
 };

@@ -97,11 +97,34 @@ void GroupTable::commit(CommitCall call, GroupReply<GroupBatchStatus> reply) {
   GroupBatchStatus result{.error = at->second.group.admit_commit(call.from)};
   if (result.error == GroupError::kNone) {
     for (CommitCall::Item& item : call.items) {
-      const bool allowed = caller.scope.covers(item.key.topic.stream);
-      result.items.push_back(allowed ? store_offset(at, std::move(item)) : GroupError::kTopicAuthorizationFailed);
+      result.items.push_back(admit_offset(at, caller.scope, item));
+      if (result.items.back() != GroupError::kNone) continue;
+      store_offset(at, item.key, std::move(item.value));
+      dirty_offsets_.emplace(at->first, item.key);
+      if (pending_ != nullptr) pending_->supersede(at->first, item.key);
     }
   }
   context_.outbox.add(std::move(reply), std::move(result));
+}
+
+GroupBatchStatus GroupTable::admit_pending(CommitCall& call) {
+  const MemberCall& from = call.from;
+  const auto [error, at] = from.generation < 0 ? find_or_create(from.caller, GroupError::kInvalidCommitOffsetSize)
+                                               : find(from.caller, GroupError::kIllegalGeneration);
+  if (error != GroupError::kNone) return {.error = error};
+  if (from.generation >= 0 || !from.identity.member_id.empty() || from.identity.instance_id) {
+    const GroupError fenced = at->second.group.admit_commit(from);
+    if (fenced != GroupError::kNone && fenced != GroupError::kRebalanceInProgress) return {.error = fenced};
+  }
+  GroupBatchStatus result;
+  for (CommitCall::Item& item : call.items) result.items.push_back(admit_offset(at, from.caller.scope, item));
+  return result;
+}
+
+void GroupTable::store_decided(const std::string& group, GroupOffsets offsets, std::vector<GroupRecord>& records) {
+  if (offsets.empty()) return;
+  const auto at = groups_.try_emplace(group, context_, GroupMembership()).first;
+  for (auto& [key, value] : offsets) records.push_back(offset_record(group, key, &store_offset(at, key, std::move(value))));
 }
 
 void GroupTable::fetch_offsets(const GroupCaller& caller, GroupReply<DescribeResult> reply) {
@@ -110,6 +133,7 @@ void GroupTable::fetch_offsets(const GroupCaller& caller, GroupReply<DescribeRes
   confirm_ = true;
   DescribeResult result;
   if (at != groups_.end()) result.group.offsets = at->second.offsets;
+  if (pending_ != nullptr) result.unstable = pending_->pending_keys(caller.group);
   context_.outbox.add(std::move(reply), std::move(result));
 }
 
@@ -252,20 +276,25 @@ GroupError GroupTable::check_limits(const JoinCall& call) const {
   return longest_name > limits.name_bytes || member.protocols.size() > limits.protocols ? GroupError::kInvalidRequest : GroupError::kNone;
 }
 
-GroupError GroupTable::store_offset(Entries::iterator at, CommitCall::Item item) {
+GroupError GroupTable::admit_offset(Entries::iterator at, const StreamScope& scope, CommitCall::Item& item) const {
+  if (!scope.covers(item.key.topic.stream)) return GroupError::kTopicAuthorizationFailed;
   if (utf16_length(item.value.metadata) > context_.limits.offset_metadata_characters) return GroupError::kOffsetMetadataTooLarge;
-  GroupOffsets& offsets = at->second.offsets;
+  const GroupOffsets& offsets = at->second.offsets;
   const auto before = offsets.find(item.key);
   const std::size_t bytes_before = before == offsets.end() ? 0 : offset_bytes(at->first, item.key, before->second);
   const std::size_t bytes_after = offset_bytes(at->first, item.key, item.value);
   if (!context_.has_space(bytes_before, bytes_after)) return GroupError::kInvalidCommitOffsetSize;
   const bool same_topic = before != offsets.end() && before->second.incarnation == item.value.incarnation;
   item.value.expired = same_topic ? before->second.expired + expired_by_commit(before->second, item) : 0;
-  item.value.committed_at = context_.now.wall;
-  context_.bytes = context_.bytes - bytes_before + bytes_after;
-  dirty_offsets_.emplace(at->first, item.key);
-  offsets[item.key] = std::move(item.value);
   return GroupError::kNone;
+}
+
+const CommittedOffset& GroupTable::store_offset(Entries::iterator at, const OffsetKey& key, CommittedOffset value) {
+  const auto [stored, added] = at->second.offsets.try_emplace(key);
+  if (!added) context_.bytes -= offset_bytes(at->first, key, stored->second);
+  context_.bytes += offset_bytes(at->first, key, value);
+  value.committed_at = context_.now.wall;
+  return stored->second = std::move(value);
 }
 
 void GroupTable::erase_offset(Entries::iterator at, const OffsetKey& key) {

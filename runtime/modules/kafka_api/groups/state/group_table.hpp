@@ -6,6 +6,15 @@
 
 namespace sluice::kafka_api {
 
+// The offsets of open transactions, as the groups see them.
+class PendingOffsets {
+ public:
+  virtual ~PendingOffsets() = default;
+  [[nodiscard]] virtual std::set<OffsetKey> pending_keys(const std::string& group) const = 0;
+  // Drops the pending offsets of this key, because a later commit wins over them.
+  virtual void supersede(const std::string& group, const OffsetKey& key) = 0;
+};
+
 // All groups with their offsets. Pure and not thread-safe.
 //
 // A call changes the table at once, but its reply waits in the output. The owner replicates the output's records and then delivers its
@@ -34,6 +43,14 @@ class GroupTable {
   void list(const ListCall& call, GroupReply<ListResult> reply);
   void delete_group(const GroupCaller& caller, GroupReply<GroupStatus> reply);
   void delete_offsets(const DeleteOffsetsCall& call, GroupReply<GroupBatchStatus> reply);
+
+  // The next four serve TransactionTable. `pending` outlives the calls to this table.
+  void set_pending(PendingOffsets& pending) { pending_ = &pending; }
+  [[nodiscard]] GroupContext& context() { return context_; }
+  // Checks a commit within a transaction and completes its items, but stores nothing. It needs no member, even in an active group.
+  [[nodiscard]] GroupBatchStatus admit_pending(CommitCall& call);
+  // Stores the offsets of a committed transaction. Their records go to `records` instead of the output.
+  void store_decided(const std::string& group, GroupOffsets offsets, std::vector<GroupRecord>& records);
 
   // Sets the time of the following calls, and applies session and rebalance timeouts.
   void advance(GroupTime now);
@@ -67,7 +84,9 @@ class GroupTable {
   [[nodiscard]] Lookup find(const GroupCaller& caller, GroupError if_missing);
   [[nodiscard]] Lookup find_or_create(const GroupCaller& caller, GroupError if_full);
   [[nodiscard]] GroupError check_limits(const JoinCall& call) const;
-  [[nodiscard]] GroupError store_offset(Entries::iterator at, CommitCall::Item item);
+  // Checks the item against the limits, and counts the expired records.
+  [[nodiscard]] GroupError admit_offset(Entries::iterator at, const StreamScope& scope, CommitCall::Item& item) const;
+  const CommittedOffset& store_offset(Entries::iterator at, const OffsetKey& key, CommittedOffset value);
   void erase_offset(Entries::iterator at, const OffsetKey& key);
   void erase_group(Entries::iterator at);
   // Accounts for a change of the group.
@@ -78,6 +97,7 @@ class GroupTable {
   std::set<std::string> dirty_groups_;
   std::set<std::pair<std::string, OffsetKey>> dirty_offsets_;
   bool confirm_ = false;
+  PendingOffsets* pending_ = nullptr;
 };
 
 }  // namespace sluice::kafka_api

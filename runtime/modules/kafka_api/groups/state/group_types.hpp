@@ -41,6 +41,15 @@ struct GroupLimits {
   std::chrono::milliseconds initial_delay_max = std::chrono::seconds(3);
   std::chrono::milliseconds offsets_retention = std::chrono::days(7);
   std::chrono::milliseconds unused_retention = std::chrono::minutes(10);  // of a group without members and offsets
+
+  std::size_t transaction_bytes = 4U << 20;         // the partitions and offsets of one transaction, which share a record
+  std::size_t all_transactions_bytes = 512U << 20;  // about a million transactional ids
+  std::chrono::milliseconds transaction_timeout_max = std::chrono::days(7);
+  std::chrono::milliseconds transactional_id_retention = std::chrono::days(7);
+  // A new coordinator aborts nothing for this long, because producers could not reach its predecessor.
+  std::chrono::milliseconds transaction_grace = std::chrono::seconds(30);
+  // A request that waits this long for its partitions gets CONCURRENT_TRANSACTIONS, which clients retry.
+  std::chrono::milliseconds transaction_wait = std::chrono::seconds(5);
 };
 
 // A set of streams, or all of them.

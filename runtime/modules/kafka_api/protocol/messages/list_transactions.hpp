@@ -8,10 +8,22 @@
 namespace sluice::kafka_api {
 
 struct ListTransactionsResponse {
+  struct TransactionState {
+    std::string transactional_id{};
+    std::int64_t producer_id{};
+    std::string transaction_state{};
+
+    template <typename Visit, typename Self>
+    static void fields(Visit& visit, Self& self, std::int16_t /*version*/) {
+      visit(self.transactional_id);
+      visit(self.producer_id);
+      visit(self.transaction_state);
+    }
+  };
   std::int32_t throttle_time_ms{};
   ErrorCode error_code{};
   std::vector<std::string> unknown_state_filters{};
-  std::vector<Nothing> transaction_states{};
+  std::vector<TransactionState> transaction_states{};
 
   template <typename Visit, typename Self>
   static void fields(Visit& visit, Self& self, std::int16_t /*version*/) {
