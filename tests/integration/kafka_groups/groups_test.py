@@ -4,7 +4,7 @@ import json
 import unittest
 from urllib.parse import quote
 
-from confluent_kafka import KafkaError, KafkaException, Producer
+from confluent_kafka import KafkaError
 from kafka import KafkaAdminClient, KafkaConsumer, TopicPartition
 from kafka.protocol.admin import DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest
 from kafka.protocol.group import HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest
@@ -121,13 +121,6 @@ class Clients(GroupTest):
         consumer.close()
         self.produce("f")
         self.assertEqual(self.kcat(), ["f"])
-
-    def test_a_transactional_producer_fails_at_once(self):
-        with self.assertRaises(KafkaException) as raised:
-            Producer({"bootstrap.servers": self.address, "transactional.id": "t", "log_level": 0}).init_transactions(60)
-        self.assertEqual(raised.exception.args[0].code(), KafkaError.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
-        self.assertIn("does not support transactions", raised.exception.args[0].str())
-        self.daemon.wait_for_log("`t`: Sluice does not support transactions")
 
     def test_a_member_that_disconnects_during_a_rebalance_is_expelled(self):
         def join(member_id=""):

@@ -75,7 +75,7 @@ class Forwarding(unittest.TestCase):
             self.assertEqual(status, 400)
             self.assertIn("definitions.allowed_", body["message"])
         self.assertRegex(self.ask(f"PUT {ONE}/config", {"connector.class": "com.example.Absent"})[1]["message"], "(?s)Failed to find.*Sluice cannot run")
-        self.assertNotIn("the worker's response", self.ask(f"PUT {ONE}/config", {"connector.class": "IcebergSinkConnector"})[1]["message"])
+        self.assertIn("the worker's response", self.ask(f"PUT {ONE}/config", {"connector.class": "IcebergSinkConnector"})[1]["message"])
         self.assertEqual(self.worker.request("GET", "/connectors"), (200, []))
 
     def check_creation(self):

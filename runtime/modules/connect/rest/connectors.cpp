@@ -166,8 +166,6 @@ Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
 
 Result<bool> Connectors::needs_worker(const Properties& config) const {
   const std::string class_name = Keys(config).take("connector.class", "");
-  // The Java sink commits through Kafka transactions, which Sluice refuses.
-  if (class_name.contains("IcebergSink")) return false;
   const Draft drafted = draft(config);
   const auto is_final = [](const KeyResult& result) {
     return result.use == Use::kRefused && (result.key == "name" || result.key == "config" || result.key == "worker");

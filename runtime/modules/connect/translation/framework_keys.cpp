@@ -40,7 +40,7 @@ void read_client_overrides(Job& job, Keys& worker, bool is_source, boost::json::
     check_client_plugins(keys, prefix);
     keys.refuse_if_set(prefix + "bootstrap.servers", "a connector can use only this daemon's topics");
     keys.refuse_if_set(prefix + "group.id", "Sluice keeps a sink's offsets under the connector's name");
-    keys.refuse_if_set(prefix + "transactional.id", "Sluice has no Kafka transactions");
+    keys.refuse_if_set(prefix + "transactional.id", "Sluice's connectors use no Kafka transactions");
     keys.harmless(prefix + '*', "the connector uses Sluice's log, without a Kafka client");
   }
 }
@@ -154,8 +154,8 @@ boost::json::object read_framework_keys(Job& job, Keys& worker, bool is_source) 
   for (const char* key : {"confluent.license*", "confluent.topic", "confluent.topic.*"}) keys.harmless(key, "Sluice needs no licence");
   if (is_source) {
     keys.harmless("offsets.storage.topic", "Sluice stores a source's position with its records");
-    keys.only("exactly.once.support", {"requested"}, "Sluice has no Kafka transactions; each connector's page states its guarantee");
-    keys.only("transaction.boundary", {"poll"}, "Sluice has no Kafka transactions");
+    keys.only("exactly.once.support", {"requested"}, "Sluice's connectors use no Kafka transactions; each one's page states its guarantee");
+    keys.only("transaction.boundary", {"poll"}, "Sluice's connectors use no Kafka transactions");
     keys.harmless("transaction.boundary.interval.ms", "it applies only with transaction.boundary = interval");
   }
   return settings;
