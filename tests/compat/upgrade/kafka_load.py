@@ -88,3 +88,34 @@ class GroupConsumer(KafkaClient):
             eventually(lambda: committed(node, "readers") == [log[-1]["offset"] + 1 for log in logs], "the last commit")
         expected = {"{partition} {offset} {payload}".format(**record) for log in logs for record in log}
         eventually(lambda: set(self.output.read_text().splitlines()) == expected, "every record in the consumer's output")
+
+
+class Transactions:
+    """Transactional producers that write to both partitions of s/x, one after another and with the same id."""
+
+    def __init__(self, cluster):
+        cluster.nodes[0].create_topic("s/x", partitions=2)
+        self.cluster, self.committed = cluster, []
+
+    def produce(self, lines):
+        command = ["kcat", "-P", "-b", self.cluster.bootstrap(), "-t", "s.x", "-K:", "-m", "60", "-X", "transactional.id=payments"]
+        return subprocess.run(command, input="".join(f"{line}:{line}\n" for line in lines), capture_output=True, text=True, timeout=120, check=False)
+
+    def check_refusal(self, *, names_upgrade):
+        """The producer asks any node, and the previous release has no upgrade to suggest."""
+        done = self.produce(["refused"])
+        assert done.returncode != 0, "a transaction was accepted below its feature level"
+        assert not names_upgrade or "`sluice cluster upgrade`" in done.stderr, done.stderr
+
+    def commit(self):
+        lines = [f"line {len(self.committed) + number}" for number in range(20)]
+        done = self.produce(lines)
+        assert done.returncode == 0, done.stderr
+        self.committed += lines
+
+    def check(self):
+        if self.committed:
+            self.commit()
+        for node in self.cluster.nodes:
+            eventually(lambda: sorted(node.payloads("s/x", 0) + node.payloads("s/x", 1)) == sorted(self.committed),
+                       f"exactly the committed records on {node.name}")

@@ -11,7 +11,7 @@ import sys
 import threading
 from pathlib import Path
 
-from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer
+from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer, Transactions
 from tests.support import connect_api, kafka_configs, large_state, schema_registry
 from tests.support.block_job import BlockJob, block_entries
 from tests.support.cluster import ClusterTest, eventually
@@ -23,6 +23,7 @@ from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
+NEWEST_LEVEL = 5
 RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
 RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
@@ -103,9 +104,9 @@ class RollingUpgrade(ClusterTest):
 
     def raise_level(self, node):
         def raised():  # an election leaves the outcome unknown
-            return node.post("cluster/upgrade")["feature_level"] == 4
+            return node.post("cluster/upgrade")["feature_level"] == NEWEST_LEVEL
         eventually(raised, "the new feature level")
-        self.await_level(4)
+        self.await_level(NEWEST_LEVEL)
 
     def await_level(self, level):
         for node in self.cluster.others(None):
@@ -134,7 +135,49 @@ class RollingUpgrade(ClusterTest):
         self.check_load()
 
 
-class FromAeaeaf7(RollingUpgrade):
+class NoDowngrade(RollingUpgrade):
+    def test_previous_release_refuses_a_raised_level(self):
+        n1, n2, n3 = self.nodes
+        RollingUpgrade.form(self, NEW)
+        n1.produce("s/t", ["kept"])
+        self.await_level(NEWEST_LEVEL)
+
+        n3.stop()
+        before = stored_bytes(n3)
+        self.install(n3, OLD)
+        n3.start()
+        self.assertNotEqual(n3.wait(), 0)
+        self.assertIn("node.newer_format", n3.log())
+        self.assertEqual(stored_bytes(n3), before)
+
+        # With an empty data directory it starts, but gets no link and no record.
+        n3.wipe()
+        (n3.root / "daemon.log").unlink()
+        n3.cli("cluster", "join")
+        n3.start()
+        eventually(lambda: "node.newer_format" in n3.log(), "the refusal")
+        eventually(lambda: n1.produce("s/t", ["unseen"], partition=1) >= 0, "a write without n3")
+        self.assertEqual(n1.get("cluster")["members"][2]["state"], "unreachable")
+        self.assertEqual([path.name for path in n3.data.glob("groups/*")], ["0-0"])
+        n3.kill()
+        self.install(n3, NEW)
+        self.cluster.start()
+        self.await_level(NEWEST_LEVEL)
+        self.assert_everywhere("s/t", ["kept"])
+
+        # The level stays with the data when a member becomes a standalone node.
+        self.cluster.stop()
+        n2.cli("cluster", "recover", "--accept-loss")
+        before = stored_bytes(n2)
+        n2.build = OLD
+        n2.configure([])
+        n2.start()
+        self.assertNotEqual(n2.wait(), 0)
+        self.assertIn("metadata.too_new", n2.log())
+        self.assertEqual(stored_bytes(n2), before)
+
+
+class FromAeaeaf7(NoDowngrade):
     def test_retention_changes_whichever_release_leads_the_catalog(self):
         self.form(OLD)
         for size, upgraded in enumerate(self.nodes[::-1], 1):
@@ -158,7 +201,7 @@ class FromAeaeaf7(RollingUpgrade):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n2' supports only level 1", refusal)
         self.assertIn("node 'n3' supports only level 1", refusal)
-        self.assertIn("different releases (n1 up to 4, n2 up to 1, n3 up to 1)", status_text(n1))
+        self.assertIn(f"different releases (n1 up to {NEWEST_LEVEL}, n2 up to 1, n3 up to 1)", status_text(n1))
         self.assertIn("sluice cluster upgrade", n1.cli("connector", "move", "gen", "n1", code=1))
         self.assertIn("n2: skipped", n1.cli("reload"))
         # A refusal is confirmed whichever release leads the partition.
@@ -177,18 +220,18 @@ class FromAeaeaf7(RollingUpgrade):
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
         self.install(n3, NEW)
         self.cluster.start()
-        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 4", status_text(n3))
+        self.assertIn(f"feature level 1; `sluice cluster upgrade` raises it to {NEWEST_LEVEL}", status_text(n3))
         self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=1))
         self.await_level(1)
 
         self.raise_level(n3)
-        self.assertIn("already 4", n3.cli("cluster", "upgrade", "--yes"))
-        self.assertIn("sluice_cluster_feature_level 4", n2.request("GET", "/metrics"))
+        self.assertIn(f"already {NEWEST_LEVEL}", n3.cli("cluster", "upgrade", "--yes"))
+        self.assertIn(f"sluice_cluster_feature_level {NEWEST_LEVEL}", n2.request("GET", "/metrics"))
         self.cluster.kill_all()
         self.cluster.start()
-        self.await_level(4)
+        self.await_level(NEWEST_LEVEL)
         self.roll(n2, NEW, wipe=True)
-        self.await_level(4)
+        self.await_level(NEWEST_LEVEL)
 
         self.check_load()
         self.assertEqual(n2.get("connectors/stored")["state"], "paused")
@@ -205,46 +248,6 @@ class FromAeaeaf7(RollingUpgrade):
         for node in self.nodes[:2]:
             self.roll(node, OLD)
         self.check_load()
-
-    def test_previous_release_refuses_a_raised_level(self):
-        n1, n2, n3 = self.nodes
-        self.form(NEW)
-        n1.produce("s/t", ["kept"])
-        self.await_level(4)
-
-        n3.stop()
-        before = stored_bytes(n3)
-        self.install(n3, OLD)
-        n3.start()
-        self.assertNotEqual(n3.wait(), 0)
-        self.assertIn("node.newer_format", n3.log())
-        self.assertEqual(stored_bytes(n3), before)
-
-        # With an empty data directory it starts, but gets no link and no record.
-        n3.wipe()
-        (n3.root / "daemon.log").unlink()
-        n3.cli("cluster", "join")
-        n3.start()
-        eventually(lambda: "node.newer_format" in n3.log(), "the refusal")
-        eventually(lambda: n1.produce("s/t", ["unseen"], partition=1) >= 0, "a write without n3")
-        self.assertEqual(n1.get("cluster")["members"][2]["state"], "unreachable")
-        self.assertEqual([path.name for path in n3.data.glob("groups/*")], ["0-0"])
-        n3.kill()
-        self.install(n3, NEW)
-        self.cluster.start()
-        self.await_level(4)
-        self.assert_everywhere("s/t", ["kept"])
-
-        # The level stays with the data when a member becomes a standalone node.
-        self.cluster.stop()
-        n2.cli("cluster", "recover", "--accept-loss")
-        before = stored_bytes(n2)
-        n2.build = OLD
-        n2.configure([])
-        n2.start()
-        self.assertNotEqual(n2.wait(), 0)
-        self.assertIn("metadata.too_new", n2.log())
-        self.assertEqual(stored_bytes(n2), before)
 
 
 class From3522de02(RollingUpgrade):
@@ -388,7 +391,7 @@ class From055c8a1a(From3522de02):
         self.raise_level(n3)
         job.write(5000)
         job.check()
-        self.assertGreater(block_entries(n1, self.cluster.root / "level_4"), 0)
+        self.assertGreater(block_entries(n1, self.cluster.root / "raised_level"), 0)
 
     def check_load(self):
         super().check_load()
@@ -397,8 +400,8 @@ class From055c8a1a(From3522de02):
             large_state.check_every_step_once(self.nodes[0])
 
 
-class From159045b9(From055c8a1a):
-    """The releases also exchange row blocks, and run a job file that names no edition."""
+class From159045b9(From055c8a1a, NoDowngrade):
+    """The releases also exchange row blocks, and run a job file that names no edition. Transactions begin with the new level."""
 
     plugins = (*From055c8a1a.plugins, "file_source")
     level = 4
@@ -407,6 +410,7 @@ class From159045b9(From055c8a1a):
         self.blocks = BlockJob(self.cluster)
         self.cluster.deploy("ticks", '[source]\nplugin = "random_source"\n[sink]\nplugin = "null_sink"\n')
         super().form(build)
+        self.transactions = Transactions(self.cluster)
         self.blocks.write(500)
         self.blocks.check()
         self.assertGreater(block_entries(self.nodes[0], self.cluster.root / "first_backup"), 0)
@@ -414,17 +418,24 @@ class From159045b9(From055c8a1a):
     def roll(self, node, build, wipe=False):
         self.blocks.write(500)
         super().roll(node, build, wipe)
+        self.transactions.check_refusal(names_upgrade=all(each.build == NEW for each in self.nodes))
         self.blocks.check()
         for key in "ticks_source", "ticks_sink":
             eventually(lambda: node.post(f"connectors/{key}/move", node=node.name), "the move")
         end = eventually(lambda: node.get("topics/ticks/ticks"), "the job's topic")["partitions"][0]["next_offset"]
         eventually(lambda: node.delivered("ticks_sink") > end, "new records of the job")
 
+    def raise_level(self, node):
+        self.transactions.check_refusal(names_upgrade=True)
+        super().raise_level(node)
+        self.transactions.commit()
+
     def finish_upgrade(self):
         self.raise_level(self.nodes[2])
 
     def check_load(self):
         super().check_load()
+        self.transactions.check()
         self.blocks.write(500)
         self.blocks.check()
         self.assertTrue(eventually(lambda: self.nodes[0].get("connectors/ticks_sink/audit"), "the audit")["consistent"])
