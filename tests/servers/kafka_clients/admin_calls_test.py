@@ -12,8 +12,7 @@ from tests.support.kafka_broker import Broker, tool_command
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
 TOOLS = "org.apache.kafka.tools."
-DIFFERENCES = {"new group protocol": "UnsupportedVersionException", "electing leaders": "UnsupportedVersionException",
-               "transaction": "TransactionalIdAuthorizationException"}
+DIFFERENCES = {"new group protocol": "UnsupportedVersionException", "electing leaders": "UnsupportedVersionException"}
 
 
 def run(name, *arguments):

@@ -56,11 +56,13 @@ class Clients(unittest.TestCase):
         self.tool(topics, "--delete", "--topic", "t")
         self.assertEqual(self.tool(topics, "--list").split(), [])
 
-    def test_a_transactional_producer_fails_at_once(self):
-        done = subprocess.run([*tool_command(TOOLS + "ProducerPerformance"), "--topic", "t", "--num-records", "1", "--record-size", "1",
-                               "--throughput", "-1", "--producer-props", f"bootstrap.servers={self.servers}", "transactional.id=x"],
-                              capture_output=True, text=True, timeout=120, check=False)
-        self.assertIn("TransactionalIdAuthorizationException", done.stderr)
+    def test_the_transaction_tools_commit_and_describe(self):
+        subprocess.run([*tool_command(TOOLS + "ProducerPerformance"), "--topic", "t", "--num-records", "20", "--record-size", "1",
+                        "--throughput", "-1", "--producer-props", f"bootstrap.servers={self.servers}", "transactional.id=x"],
+                       stdout=subprocess.DEVNULL, timeout=120, check=True)
+        self.assertEqual(len(kcat(self.servers, "-C", "-e", "-t", "t", "-Xisolation.level=read_committed").split()), 20)
+        for arguments in ["list"], ["describe", "--transactional-id", "x"]:
+            self.assertRegex(self.tool(TOOLS + "TransactionsCommand", *arguments), r"\bx\s.*\sCompleteCommit\b")
 
     def test_kafka_python_produces_and_resumes_in_a_group(self):
         read = subprocess.run(["/usr/bin/python3", HERE / "kafka_python_app.py", self.servers], stdout=subprocess.PIPE, text=True, check=True,

@@ -18,6 +18,7 @@ from tests.servers.kafka_clients.differential.pair import DivergedError, Pair
 from tests.servers.kafka_clients.differential.probes import PROBES
 from tests.servers.kafka_clients.differential.record_calls import RecordCalls
 from tests.servers.kafka_clients.differential.topic_calls import TopicCalls
+from tests.servers.kafka_clients.differential.transaction_calls import TRANSACTION_TIMEOUT_MAX_MS, TransactionCalls
 from tests.servers.kafka_clients.differential.world import World
 from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.daemon import Daemon
@@ -25,23 +26,25 @@ from tests.support.kafka_broker import Broker
 from tests.support.kafka_listener import LISTENER
 from tests.support.seed import choose_seed
 
-STEPS = int(os.environ.get("SLUICE_TEST_STEPS") or 2000)
-EPISODE_STEPS = 400  # then all topics and groups are deleted
+STEPS = int(os.environ.get("SLUICE_TEST_STEPS") or 3000)
+EPISODE_STEPS = 600  # then all topics and groups are deleted
 EXTRA_STEPS_MAX = 40_000
 # Nothing expires or is compacted during a run.
-KAFKA_SETTINGS = """num.partitions=1
+KAFKA_SETTINGS = f"""num.partitions=1
 log.retention.ms=604800000
 log.initial.task.delay.ms=86400000
 log.cleaner.enable=false
 offsets.retention.check.interval.ms=86400000
 group.coordinator.append.linger.ms=0
+transaction.max.timeout.ms={TRANSACTION_TIMEOUT_MAX_MS}
+transaction.abort.timed.out.transaction.cleanup.interval.ms=100
 """
 SLUICE_SETTINGS = LISTENER + 'default_retention = "7d"\n'
 # login_test.py has the first two. admin_calls_test.py has the others, which describe or need Kafka's own controller and coordinator.
 NOT_SENT = {"SaslHandshake", "SaslAuthenticate", "DescribeQuorum", "ConsumerGroupHeartbeat"}
-# On a healthy Kafka broker without an authorizer, tokens or transactions. OffsetFetch returns -1 for anything unknown.
-NEVER_FAIL = {"OffsetFetch", "ListGroups", "DescribeLogDirs", "ListPartitionReassignments", "ListTransactions"}
-NEVER_SUCCEED = {"DescribeAcls", "DescribeDelegationToken", "DescribeTransactions"}
+# On a healthy Kafka broker without an authorizer or tokens.
+NEVER_FAIL = {"ListGroups", "DescribeLogDirs", "ListPartitionReassignments"}
+NEVER_SUCCEED = {"DescribeAcls", "DescribeDelegationToken"}
 
 
 def uncovered(pair: Pair) -> list[str]:
@@ -54,10 +57,14 @@ def uncovered(pair: Pair) -> list[str]:
 def run_episode(world: World) -> None:
     world.clear()
     with contextlib.closing(GroupCalls(world)) as groups:
-        parts = (TopicCalls(world), RecordCalls(world), groups, ClusterCalls(world))
+        records = RecordCalls(world)
+        transactions = TransactionCalls(world, records, groups)
+        parts = (TopicCalls(world), records, groups, transactions, ClusterCalls(world))
         for _ in range(EPISODE_STEPS):
             weights = {step: weight for part in parts for step, weight in part.steps().items()}
             world.rng.choices(list(weights), list(weights.values()))[0]()
+            transactions.end_after_deletions()
+        transactions.end_all()
 
 
 def report(pair: Pair) -> str:

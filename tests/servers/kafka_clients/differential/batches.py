@@ -3,7 +3,7 @@
 import gzip
 import io
 import struct
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import lz4.frame
@@ -14,7 +14,7 @@ from tests.servers.kafka_clients.differential.codec import Message, read_unsigne
 from tests.support.kafka_wire import crc32c, sized, varint
 
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
-LOG_APPEND_TIME, CONTROL = 0x08, 0x20
+LOG_APPEND_TIME, TRANSACTIONAL, CONTROL = 0x08, 0x10, 0x20
 HEADER = struct.Struct(">qiibIhiqqqhii")
 XERIAL_START = b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1)
 LZ4_START, ZSTD_START = bytes.fromhex("04224d18604082"), bytes.fromhex("28b52ffd0058")
@@ -71,18 +71,29 @@ def read_nullable(source: io.BytesIO) -> bytes | None:
     return None if size < 0 else source.read(size)
 
 
-def decode_batches(data: bytes) -> Iterator[Message]:
-    """Yields the records as a consumer sees them. Like a consumer, it ignores a last batch that the size limit has cut."""
+def decode_batches(data: bytes, aborted: Sequence[Message] = ()) -> tuple[list[Message], int]:
+    """Returns the records that a consumer returns, and its position after them, or 0 if there is no batch.
+
+    Like a consumer, it skips markers, the transactions in `aborted`, and a last batch that the size limit has cut.
+    """
+    records, position, unfinished = [], 0, [(each["ProducerId"], each["FirstOffset"]) for each in aborted]
     while len(data) >= HEADER.size:
-        base, size, epoch, _, crc, attributes, _, first, highest, _, _, _, count = HEADER.unpack_from(data)
+        base, size, epoch, _, crc, attributes, last, first, highest, producer, _, _, count = HEADER.unpack_from(data)
         batch, data = data[:size + 12], data[size + 12:]
         if len(batch) < size + 12:
-            return
+            break
         assert crc == crc32c(batch[21:]), "a fetched batch does not match its checksum"
+        position = base + last + 1
+        begun = [each for each in unfinished if attributes & TRANSACTIONAL and each[0] == producer and each[1] < position]
+        if attributes & CONTROL:
+            unfinished = [each for each in unfinished if each not in begun]
+        if attributes & CONTROL or begun:
+            continue
         source = io.BytesIO(decompress(attributes & 7, batch[HEADER.size:]))
         for _ in range(count):
             record = io.BytesIO((read_nullable(source) or b"")[1:])
             time, offset = first + read_signed(record), base + read_signed(record)
-            yield {"Offset": offset, "LeaderEpoch": epoch, "LogAppendTime": bool(attributes & LOG_APPEND_TIME),
-                   "Timestamp": highest if attributes & LOG_APPEND_TIME else time, "Key": read_nullable(record), "Value": read_nullable(record),
-                   "Headers": tuple((read_nullable(record), read_nullable(record)) for _ in range(read_signed(record)))}
+            records.append({"Offset": offset, "LeaderEpoch": epoch, "LogAppendTime": bool(attributes & LOG_APPEND_TIME),
+                            "Timestamp": highest if attributes & LOG_APPEND_TIME else time, "Key": read_nullable(record), "Value": read_nullable(record),
+                            "Headers": tuple((read_nullable(record), read_nullable(record)) for _ in range(read_signed(record)))})
+    return records, position

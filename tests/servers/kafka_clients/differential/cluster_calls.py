@@ -26,15 +26,13 @@ class ClusterCalls:
             "DescribeLogDirs": lambda: {"Topics": world.mostly(self.partitions("Topic", "Partitions"), None, probability=0.3)},
             "DescribeProducers": lambda: {"Topics": self.partitions("Name", "PartitionIndexes")},
             "DescribeTopicPartitions": self.topic_page,
-            "DescribeTransactions": lambda: {"TransactionalIds": ["payments"]},
             "DescribeUserScramCredentials": lambda: {"Users": self.rng.choice((None, [], [{"Name": "nobody"}], [{"Name": "nobody"}] * 2))},
             "ListConfigResources": lambda: {"ResourceTypes": [world.mostly(TOPIC_RESOURCE, 16, 99, probability=0.5)]},
             "ListPartitionReassignments": lambda: {"TimeoutMs": TIMEOUT_MS, "Topics": world.mostly(self.partitions("Name", "PartitionIndexes"), None)},
-            "ListTransactions": lambda: {"StateFilters": self.rng.choice(([], ["Ongoing"], ["Other"]))},
         }
 
     def steps(self) -> dict[Callable[[], None], float]:
-        return {functools.partial(self.call, api): 0.8 for api in self.requests if api in self.pair.sluice.versions}
+        return {functools.partial(self.call, api): 3 if api == "DescribeProducers" else 0.8 for api in self.requests if api in self.pair.sluice.versions}
 
     def call(self, api: str) -> None:
         self.pair.call(api, self.requests[api]())

@@ -9,6 +9,7 @@ from tests.servers.kafka_clients.differential.codec import Message
 
 ABSENT = "<absent>"
 OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER = 45, 46
+INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE = 47, 48
 TOPIC_SOURCE = 1  # of a config that is set for the topic
 OTHER_DEFAULTS = ("flush.messages", "flush.ms", "max.message.bytes", "min.insync.replicas")
 
@@ -50,13 +51,31 @@ def differs_in_retries(m: Mismatch) -> bool:
     return m.at("Produce*.ErrorCode") and (m.kafka, m.sluice) == (OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER)
 
 
+def differs_in_markers(m: Mismatch) -> bool:
+    is_later = m.at("ListOffsets*") and m.kafka_parent.get("is_marker", False) and not 0 <= m.sluice_parent["Offset"] <= m.kafka_parent["Offset"]
+    return is_later and not m.at("*ErrorCode")
+
+
+def differs_in_producers(m: Mismatch) -> bool:
+    if m.at("DescribeProducers*.CoordinatorEpoch"):
+        return m.sluice == -1
+    if m.at("DescribeProducers*.ActiveProducers[*]"):
+        return m.sluice == ABSENT and m.kafka["LastSequence"] == -1
+    is_new_epoch = m.at("DescribeProducers*.ActiveProducers[*") and m.sluice_parent["ProducerEpoch"] > m.kafka_parent["ProducerEpoch"]
+    return is_new_epoch and m.sluice_parent["LastSequence"] == -1 and not m.at("*.CurrentTxnStartOffset")
+
+
 def differs_in_versions(m: Mismatch) -> bool:
     return m.at("ApiVersions.ApiKeys[*") or m.at("ApiVersions.*Features*")
 
 
 DIFFERENCES: dict[str, Callable[[Mismatch], bool]] = {
     "Versions": differs_in_versions,
-    "Transactions": only_in_probes,
+    "Fencing": only_in_probes,
+    "Transactional batches": lambda m: m.at("Produce*.ErrorCode") and (m.kafka, m.sluice) == (INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE),
+    "Transactional offsets": only_in_probes,
+    "Markers": differs_in_markers,
+    "Active producers": differs_in_producers,
     "Replicas": only_in_probes,
     "Internal topics": lambda m: (m.at("*[*__consumer_offsets]") or m.at("*[*__transaction_state]")) and m.sluice == ABSENT,
     "Configs": differs_in_configs,

@@ -45,7 +45,7 @@ class GroupCalls:
         self.clients = itertools.count()
 
     def steps(self) -> dict[Callable[[], None], float]:
-        return {self.join: 8, self.advance: 8, self.sync: 3, self.heartbeat: 4, self.leave: 3, self.commit: 8, self.fetch_offsets: 5,
+        return {self.join: 8, self.advance: 8, self.sync: 3, self.heartbeat: 4, self.leave: 3, self.commit: 8, self.fetch_offsets: 8,
                 self.delete_offsets: 2, self.describe: 2, self.list_groups: 2, self.delete: 1.5, self.find_coordinator: 1}
 
     def close(self) -> None:
@@ -200,22 +200,29 @@ class GroupCalls:
         self.pair.call("LeaveGroup", {"GroupId": group.name, "MemberId": members[0]["MemberId"] if members else "stranger", "Members": members})
         self.observe(group)
 
+    def offsets(self, partitions: dict[str, list[int]]) -> list[Message]:
+        return [{"Name": name, "Partitions": [{"PartitionIndex": index, "CommittedOffset": self.world.offset(name, index),
+                                               "CommittedLeaderEpoch": self.rng.choice((-1, 0)),
+                                               "CommittedMetadata": self.world.mostly("", None, "größe", "m" * 4096, "é" * 4096, "m" * 4097, probability=0.3)}
+                                              for index in indexes + self.world.mostly([], indexes[:1])]} for name, indexes in partitions.items()]
+
     def commit(self) -> None:
         identity = self.identity(self.group())
         if not identity["MemberId"] and self.world.chance(0.8):
             identity |= {"GenerationId": -1, "GroupInstanceId": None}
-        topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "CommittedOffset": self.world.offset(name, index),
-                                                 "CommittedLeaderEpoch": self.rng.choice((-1, 0)),
-                                                 "CommittedMetadata": self.world.mostly("", None, "größe", "m" * 4096, "é" * 4096, "m" * 4097, probability=0.3)}
-                                                for index in indexes + self.world.mostly([], indexes[:1])]} for name, indexes in self.world.partitions().items()]
-        self.pair.call("OffsetCommit", identity | {"GenerationIdOrMemberEpoch": identity["GenerationId"], "Topics": topics})
+        request = identity | {"GenerationIdOrMemberEpoch": identity["GenerationId"], "Topics": self.offsets(self.world.partitions())}
+        self.world.note_commit(identity["GroupId"], self.pair.call("OffsetCommit", request))
         self.world.commit_marker(self.pair.kafka)
 
     def fetch_offsets(self) -> None:
-        version = self.pair.version("OffsetFetch")
-        topics = [{"Name": name, "PartitionIndexes": indexes} for name, indexes in self.world.partitions().items()]
-        group = {"GroupId": self.group().name, "Topics": None if version >= 2 and self.world.chance(0.5) else topics}
-        self.pair.call("OffsetFetch", group | {"Groups": [group], "RequireStable": self.world.chance(0.5)}, version)
+        version, name, partitions = self.pair.version("OffsetFetch"), self.group().name, self.world.partitions()
+        if self.world.pending and self.world.chance(0.5):
+            name, topic, index = self.rng.choice(sorted(self.world.pending))
+            version, partitions = self.pair.version("OffsetFetch", 7), partitions | {topic: [index]}
+        topics = [{"Name": topic, "PartitionIndexes": indexes} for topic, indexes in partitions.items()]
+        group = {"GroupId": name, "Topics": None if version >= 2 and self.world.chance(0.5) else topics}
+        is_overridden = any(pending.is_overridden for key, pending in self.world.pending.items() if key[0] == name)  # probes.py has that case
+        self.pair.call("OffsetFetch", group | {"Groups": [group], "RequireStable": not is_overridden and self.world.chance(0.7)}, version)
 
     def delete_offsets(self) -> None:
         topics = [{"Name": name, "Partitions": [{"PartitionIndex": index} for index in indexes]} for name, indexes in self.world.partitions().items()]
@@ -236,4 +243,4 @@ class GroupCalls:
 
     def find_coordinator(self) -> None:
         name = self.group().name
-        self.pair.call("FindCoordinator", {"Key": name, "CoordinatorKeys": [name], "KeyType": self.world.mostly(0, 9, probability=0.3)})
+        self.pair.call("FindCoordinator", {"Key": name, "CoordinatorKeys": [name], "KeyType": self.world.mostly(0, 1, 9, probability=0.6)})

@@ -17,13 +17,14 @@ from tests.servers.kafka_clients.differential.differences import ABSENT, DIFFERE
 
 BROKER, CLOCK = "<broker>", "<clock>"
 BROKER_FIELDS = {"NodeId", "BrokerId", "ControllerId", "LeaderId", "ReplicaNodes", "IsrNodes"}
-TIME_FIELDS = {"Timestamp", "LogAppendTimeMs", "LastTimestamp"}
+TIME_FIELDS = {"Timestamp", "LogAppendTimeMs", "LastTimestamp", "TransactionStartTimeMs"}
 TEXT_FIELDS = {"ErrorMessage", "BatchIndexErrorMessage", "Documentation"}
 # Only the sign of these, or whether they are empty, is compared.
 LOCAL_FIELDS = {"ClusterId", "LogDir", "Port", "PartitionSize", "TotalBytes", "UsableBytes"}
 # These identify an element of an array. Kafka promises no order, so an array becomes a dictionary.
 KEY_FIELDS = ("ResourceType", "ResourceName", "Name", "Topic", "GroupId", "MemberId", "GroupInstanceId", "PartitionIndex", "Partition", "Index",
               "ApiKey", "ProducerId", "TransactionalId", "User", "BatchIndex")
+SET_FIELDS = {"Partitions", "UnknownStateFilters"}  # if they hold plain values
 READS = ("Describe", "Fetch", "List", "OffsetFetch", "OffsetForLeaderEpoch", "Heartbeat", "ApiVersions", "FindCoordinator")
 
 
@@ -63,14 +64,17 @@ class Server:
         return self.symbols[value]
 
     def normalise(self, value: Any, name: str = "", owner: Message | None = None) -> Any:
-        if name == "Records" and isinstance(value, bytes):
-            value = list(decode_batches(value))
         if isinstance(value, dict):
+            if isinstance(value.get("Records"), bytes):  # what a consumer makes of a fetched partition
+                records, position = decode_batches(value["Records"], value["AbortedTransactions"] or ())
+                value = value | {"Records": records, "Position": position, "AbortedTransactions": value["AbortedTransactions"] and []}
             return {field: self.normalise(item, field, value) for field, item in value.items() if field not in TEXT_FIELDS}
         if isinstance(value, list):
             if name == "Responses" and value and "Topic" in value[0]:  # a Fetch response may list a topic in several parts
                 value = [{"Topic": topic, "Partitions": [part for each in value if each["Topic"] == topic for part in each["Partitions"]]}
                          for topic in {each["Topic"] for each in value}]
+            if name in SET_FIELDS and not any(isinstance(item, dict) for item in value):
+                value = sorted(value)
             items = [self.normalise(item, name) for item in value]
             return by_key(items) if all(isinstance(item, dict) for item in items) and name != "Synonyms" else items
         return value if value is None else self.identity(value, name, owner or {})
@@ -117,8 +121,9 @@ def error_codes(value: Any) -> Iterator[int]:
     if isinstance(value, dict):
         inner = [code for item in value.values() for code in error_codes(item)]
         yield from inner
-        if "ErrorCode" in value and (value["ErrorCode"] or not inner):
-            yield value["ErrorCode"]
+        code = value.get("ErrorCode", value.get("PartitionErrorCode"))
+        if code is not None and (code or not inner):
+            yield code
 
 
 @dataclass
@@ -197,6 +202,6 @@ class Pair:
             else:
                 self.mismatches.append(mismatch)
                 is_accepted_once = mismatch.at("*ErrorCode") and 0 in (mismatch.kafka, mismatch.sluice) and not sent.api.startswith(READS)
-                diverged = diverged or is_accepted_once or mismatch.at("*GroupState")
+                diverged = diverged or is_accepted_once or any(map(mismatch.at, ("*GroupState", "*.TransactionState", "InitProducerId.ProducerEpoch")))
         if diverged:
             raise DivergedError

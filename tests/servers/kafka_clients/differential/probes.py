@@ -2,8 +2,11 @@
 """Shows the differences after which the servers no longer hold the same data. The random steps avoid these requests."""
 from tests.servers.kafka_clients.differential.batches import Record, encode_batch
 from tests.servers.kafka_clients.differential.codec import Message
-from tests.servers.kafka_clients.differential.group_calls import ASSIGNORS, SESSION_MS, GroupCalls, subscription
+from tests.servers.kafka_clients.differential.group_calls import ASSIGNORS, GROUPS, SESSION_MS, GroupCalls, subscription
+from tests.servers.kafka_clients.differential.record_calls import RecordCalls
+from tests.servers.kafka_clients.differential.transaction_calls import TransactionCalls
 from tests.servers.kafka_clients.differential.world import TIMEOUT_MS, TIMESTAMP_TYPE, TOPIC_RESOURCE, TOPICS, World
+from tests.support.waiting import wait_for
 
 TOPIC, OTHER_TOPIC = TOPICS[:2]
 
@@ -27,10 +30,70 @@ def replication_factor(world: World) -> None:
         create(world, replicas=3)
 
 
-def transaction(world: World) -> None:
-    with world.pair.expecting("Transactions", "Produce*.ErrorCode"):
-        topics = [{"Name": TOPIC, "PartitionData": [{"Records": encode_batch([Record(1, None, b"")])}]}]
-        world.pair.call("Produce", {"TransactionalId": "payments", "Acks": -1, "TimeoutMs": TIMEOUT_MS, "TopicData": topics})
+def open_transactions(world: World) -> TransactionCalls:
+    """Each producer is in its second epoch, and has added TOPIC and the first group."""
+    create(world)
+    world.observe_topics()
+    calls = TransactionCalls(world, RecordCalls(world), GroupCalls(world))
+    for producer in calls.producers:
+        calls.send_init(producer, {})
+        calls.send_init(producer, {})
+        calls.send_partitions(producer, {TOPIC: [0]}, {})
+        calls.send_group(producer, GROUPS[0], {})
+    return calls
+
+
+def end_everywhere(calls: TransactionCalls) -> None:
+    """Leaves each id without a transaction, whatever the servers made of the probe."""
+    for server in calls.pair.servers:
+        for producer in calls.producers:
+            request = {"TransactionalId": producer.name, "TransactionTimeoutMs": TIMEOUT_MS}
+            wait_for(lambda server=server, request=request: not server.call("InitProducerId", 0, request)["ErrorCode"], "a new epoch")
+
+
+def fencing(world: World) -> None:
+    calls = open_transactions(world)
+    first, second = calls.producers[:2]
+    with world.pair.expecting("Fencing", "InitProducerId.*"):
+        world.pair.call("InitProducerId", {"TransactionalId": first.name, "TransactionTimeoutMs": TIMEOUT_MS})
+    with world.pair.expecting("Fencing", "InitProducerId.ErrorCode"):
+        world.pair.call("InitProducerId", second.identity() | {"ProducerEpoch": 0, "TransactionTimeoutMs": TIMEOUT_MS}, 4)
+    with world.pair.expecting("Fencing", "DescribeTransactions*"):
+        calls.observe(second)
+    end_everywhere(calls)
+
+
+def transactional_batches(world: World) -> None:
+    calls = open_transactions(world)
+    first, second, third = calls.producers
+    calls.send_batch(first, (TOPIC, 0), (1, 0, 1))
+    calls.send_end(first, {}, commits=True)
+    for producer, fields in (first, {}), (second, {"TransactionalId": "unknown"}), (third, {"attributes": 0}):
+        with world.pair.expecting("Transactional batches", "Produce*"):
+            calls.send_batch(producer, (TOPIC, 0), (1, 0, 1), **fields)
+    end_everywhere(calls)
+
+
+def transactional_offsets(world: World) -> None:
+    calls = open_transactions(world)
+    first, second, third = calls.producers
+    stable = {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}], "RequireStable": True}
+
+    def offset(number: int) -> Message:
+        return {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "Partitions": [{"CommittedOffset": number, "CommittedMetadata": ""}]}]}
+    calls.send_offsets(first, offset(1))
+    world.pair.call("OffsetCommit", offset(2))
+    with world.pair.expecting("Transactional offsets", "OffsetFetch*"):
+        world.pair.call("OffsetFetch", stable, 7)
+    calls.send_end(first, {}, commits=True)
+    world.pair.call("OffsetFetch", stable, 7)
+
+    calls.send_offsets(second, offset(3))
+    calls.send_offsets(third, offset(4))
+    for producer in third, second:
+        calls.send_end(producer, {}, commits=True)
+    with world.pair.expecting("Transactional offsets", "OffsetFetch*.CommittedOffset"):
+        world.pair.call("OffsetFetch", stable, 7)
 
 
 def empty_group_id(world: World) -> None:
@@ -98,4 +161,5 @@ def changed_members(world: World) -> None:
     calls.close()
 
 
-PROBES = (replication_factor, transaction, empty_group_id, refused_configs, timestamps, first_sequence, changed_members, limits)
+PROBES = (replication_factor, fencing, transactional_batches, transactional_offsets, empty_group_id, refused_configs, timestamps, first_sequence,
+          changed_members, limits)

@@ -24,7 +24,7 @@ class RecordCalls:
         self.written: dict[tuple[str, str, int], list[tuple[Sequence, int]]] = {}  # by producer, topic id and partition, with record counts
 
     def steps(self) -> dict[Callable[[], None], float]:
-        return {self.produce: 20, self.produce_idempotently: 10, self.init_producer: 1, self.fetch: 12, self.list_offsets: 8,
+        return {self.produce: 20, self.produce_idempotently: 10, self.init_producer: 1, self.fetch: 20, self.list_offsets: 10,
                 self.delete_records: 2, self.find_epoch_end: 1.5, self.fetch_until_produced: 1}
 
     def timestamp(self) -> int:
@@ -50,10 +50,10 @@ class RecordCalls:
         return self.rng.choice((good[:-1] + b"\x01", good[:-3], good[:10], good + good, b"", encode_batch(plain, CONTROL), encode_batch(plain, miscount=1),
                                 encode_batch(plain, miscount=-1), good[:16] + b"\x01" + good[17:])), 1
 
-    def send_batches(self, batches: dict[str, dict[int, tuple[object, int]]], acks: int, *, is_retry: bool = False) -> Message:
+    def send_batches(self, batches: dict[str, dict[int, tuple[object, int]]], acks: int, **fields: object) -> Message:
         topics = [{"Name": name, "PartitionData": [{"Index": index, "Records": data} for index, (data, _) in partitions.items()]}
                   for name, partitions in batches.items()]
-        response = self.pair.call("Produce", {"TransactionalId": None, "Acks": acks, "TimeoutMs": TIMEOUT_MS, "TopicData": topics, "is_retry": is_retry})
+        response = self.pair.call("Produce", {"TransactionalId": None, "Acks": acks, "TimeoutMs": TIMEOUT_MS, "TopicData": topics} | fields)
         for topic in response["Responses"].values():
             for result in topic["PartitionResponses"].values():
                 if not result["ErrorCode"]:
@@ -65,7 +65,7 @@ class RecordCalls:
         if self.world.topics and self.world.chance(0.03):
             self.send_batches({min(self.world.topics): {0: (encode_batch([self.record()]), 1)}}, acks=self.rng.choice((2, -2)))
         batches = {name: {index: self.batch() for index in indexes} for name, indexes in self.world.partitions().items()}
-        self.send_batches(batches, acks=self.rng.choice((1, -1)))
+        self.send_batches(batches, acks=self.rng.choice((1, -1)), TransactionalId=self.world.mostly(None, "unused"))
 
     def init_producer(self) -> None:
         request = {"TransactionalId": self.world.mostly(None, "", probability=0.2), "TransactionTimeoutMs": TIMEOUT_MS}
@@ -118,8 +118,11 @@ class RecordCalls:
                 for index, offset in offsets.items():
                     parts = [each["Responses"].get(f"[{name}]", {}).get("Partitions", {}).get(f"[{index}]", {}) for each in responses]
                     lists = [[item for item in (part.get("Records") or {}).items() if item[1]["Offset"] >= offset] for part in parts]
-                    count = max(min(map(len, lists)), 1) if limit < MEBIBYTE else None
+                    # Within the limit, Kafka may send only a marker or an aborted batch.
+                    count = max(min(map(len, lists)), bool(lists[0])) if limit < MEBIBYTE else None
                     for part, records in zip(parts, lists, strict=True):
+                        if "Position" in part and limit < MEBIBYTE:
+                            part["Position"] = part["Position"] > max(offset, 0)
                         if part.get("Records"):
                             part["Records"] = dict(records[:count])
         self.pair.call("Fetch", {"MaxWaitMs": self.rng.choice((0, 0, 5)), "MinBytes": self.rng.choice((0, 1)), "IsolationLevel": self.rng.randint(0, 1),
@@ -142,23 +145,31 @@ class RecordCalls:
                 connection.received += 1
             self.world.topics[name].ends[0] = end + 1
 
-        def align(kafka: Message, _: Message) -> None:
+        def align(*responses: Message) -> None:
             """Kafka can take its watermarks just before the batch arrives, and then read the batch."""
-            part = kafka["Responses"][f"[{name}]"]["Partitions"]["[0]"]
-            part.update({field: end + 1 for field in ("HighWatermark", "LastStableOffset") if part[field] == end and part["Records"]})
+            kafka, sluice = (each["Responses"][f"[{name}]"]["Partitions"]["[0]"] for each in responses)
+            kafka.update({field: end + 1 for field in ("HighWatermark", "LastStableOffset") if (kafka[field], sluice[field]) == (end, end + 1)})
         self.pair.receive(waiting, align)
 
     def search_time(self, name: str) -> int:
         times = [LATEST, EARLIEST, LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, self.timestamp(), self.timestamp() + 1, 0, self.past + 10 * DAY_MS]
-        # With the servers' clocks, the highest timestamp depends on their speed. And Kafka finds it among deleted records until their segment goes.
+        # With the servers' clocks, the highest timestamp depends on their speed, and markers have such times.
+        # And Kafka finds it among deleted records until their segment goes.
         topic = self.world.topics.get(name)
-        return self.rng.choice(times + [HIGHEST_TIME] * (not topic or not (topic.has_clock_times or topic.is_trimmed)) + self.world.mostly([], [-9]))
+        return self.rng.choice(times + [HIGHEST_TIME] * (not topic or not (topic.has_clock_times or topic.is_trimmed or topic.markers)) + self.world.mostly([], [-9]))
 
     def list_offsets(self) -> None:
         topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "CurrentLeaderEpoch": self.leader_epoch(), "Timestamp": self.search_time(name)}
                                                 for index in indexes + self.world.mostly([], indexes[:1], probability=0.03)]}
                   for name, indexes in self.world.partitions().items()]
-        self.pair.call("ListOffsets", {"ReplicaId": -1, "IsolationLevel": self.rng.randint(0, 1), "Topics": topics, "TimeoutMs": TIMEOUT_MS})
+
+        def note_markers(kafka: Message, sluice: Message) -> None:
+            for key, topic in kafka["Topics"].items():
+                for index, found in topic["Partitions"].items():
+                    if found["Timestamp"] != -1 and (found["PartitionIndex"], found["Offset"]) in self.world.topics[topic["Name"]].markers:
+                        found["is_marker"] = sluice["Topics"][key]["Partitions"][index]["is_marker"] = True
+        self.pair.call("ListOffsets", {"ReplicaId": -1, "IsolationLevel": self.rng.randint(0, 1), "Topics": topics, "TimeoutMs": TIMEOUT_MS},
+                       align=note_markers)
 
     def delete_records(self) -> None:
         topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "Offset": self.world.offset(name, index)} for index in indexes]}

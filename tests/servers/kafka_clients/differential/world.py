@@ -12,6 +12,7 @@ from tests.support.kafka_broker import USER
 from tests.support.waiting import wait_for
 
 T = TypeVar("T")
+Partition = tuple[str, int]
 TOPICS = ("events", "shop.orders", "shop.orders.v2", "_schemas", "Audit-log", "x" * 249)
 BAD_TOPICS = ("", "..", "no spaces", "x" * 250)
 MARKER = "marker"  # a topic and a group that only the waits use
@@ -27,17 +28,29 @@ class Topic:
     partitions: int = 0
     configs: dict[str, str] = field(default_factory=dict)
     ends: dict[int, int] = field(default_factory=dict)
+    markers: set[tuple[int, int]] = field(default_factory=set)  # partitions and offsets
     is_trimmed: bool = False
 
     @property
     def has_clock_times(self) -> bool:
         return self.configs[TIMESTAMP_TYPE] == "LogAppendTime"
 
+    def add_marker(self, partition: int) -> None:
+        self.markers.add((partition, self.ends.get(partition, 0)))
+        self.ends[partition] = self.ends.get(partition, 0) + 1
+
+
+@dataclass
+class PendingOffset:
+    transactional_id: str
+    is_overridden: bool = False  # by a plain commit
+
 
 class World:
     def __init__(self, pair: Pair, rng: random.Random) -> None:
         self.pair, self.rng = pair, rng
         self.topics: dict[str, Topic] = {}
+        self.pending: dict[tuple[str, str, int], PendingOffset] = {}  # by group, topic and partition
         self.marks = itertools.count(10**10 + rng.getrandbits(40))
         for server in pair.servers:
             server.call("CreateTopics", 2, {"Topics": [{"Name": MARKER, "NumPartitions": 1, "ReplicationFactor": 1}], "timeoutMs": TIMEOUT_MS})
@@ -74,6 +87,14 @@ class World:
     def offset(self, name: str, partition: int) -> int:
         end = self.topics[name].ends.get(partition, 0) if name in self.topics else 0
         return self.mostly(self.rng.randint(0, end), end, end + 1, end + 1000, -1, -2, probability=0.25)
+
+    def note_commit(self, group: str, response: Message, transactional_id: str | None = None) -> None:
+        for topic in response["Topics"].values():
+            for key in ((group, topic["Name"], each["PartitionIndex"]) for each in topic["Partitions"].values() if not each["ErrorCode"]):
+                if transactional_id:
+                    self.pending[key] = PendingOffset(transactional_id)
+                elif key in self.pending:
+                    self.pending[key].is_overridden = True
 
     @staticmethod
     def commit_marker(server: Server) -> bool:
@@ -123,5 +144,5 @@ class World:
             server.call("DeleteTopics", 1, {"TopicNames": list(TOPICS), "TimeoutMs": TIMEOUT_MS})
             server.counts.update({kind: max(other.counts[kind] for other in self.pair.servers) - server.counts[kind]
                                   for other in self.pair.servers for kind in other.counts})
-        self.topics = {}
+        self.topics, self.pending = {}, {}
         self.await_metadata()
