@@ -7,6 +7,7 @@ import unittest
 import urllib.request
 from pathlib import Path
 
+from tests.compat.sample import extract
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.kafka_broker import JARS, tool_command
@@ -16,6 +17,12 @@ from tests.support.waiting import wait_for
 
 HERE = Path(__file__).parent
 TOOLS = "org.apache.kafka.tools."
+
+
+def transact(servers):
+    return subprocess.run([*tool_command(TOOLS + "ProducerPerformance"), "--topic", "t", "--num-records", "20", "--record-size", "1",
+                           "--throughput", "-1", "--producer-props", f"bootstrap.servers={servers}", "transactional.id=x"],
+                          capture_output=True, text=True, timeout=120, check=False)
 
 
 class Clients(unittest.TestCase):
@@ -57,12 +64,15 @@ class Clients(unittest.TestCase):
         self.assertEqual(self.tool(topics, "--list").split(), [])
 
     def test_the_transaction_tools_commit_and_describe(self):
-        subprocess.run([*tool_command(TOOLS + "ProducerPerformance"), "--topic", "t", "--num-records", "20", "--record-size", "1",
-                        "--throughput", "-1", "--producer-props", f"bootstrap.servers={self.servers}", "transactional.id=x"],
-                       stdout=subprocess.DEVNULL, timeout=120, check=True)
+        transact(self.servers).check_returncode()
         self.assertEqual(len(kcat(self.servers, "-C", "-e", "-t", "t", "-Xisolation.level=read_committed").split()), 20)
         for arguments in ["list"], ["describe", "--transactional-id", "x"]:
             self.assertRegex(self.tool(TOOLS + "TransactionsCommand", *arguments), r"\bx\s.*\sCompleteCommit\b")
+
+    def test_a_transactional_producer_names_the_upgrade_below_its_feature_level(self):
+        daemon = self.enterContext(Daemon(BUILD, settings=LISTENER))
+        extract(HERE.parents[1] / "compat/159045b9/data-clean.tar.xz", daemon.root, "--exclude=connectors.d")
+        self.assertIn("`sluice cluster upgrade`", transact(bootstrap(daemon.start())).stderr)
 
     def test_kafka_python_produces_and_resumes_in_a_group(self):
         read = subprocess.run(["/usr/bin/python3", HERE / "kafka_python_app.py", self.servers], stdout=subprocess.PIPE, text=True, check=True,

@@ -39,7 +39,8 @@ Outcome<void> check_may_transact(const Broker& broker, const Caller& caller, std
   if (broker.log.feature_level() >= metadata::FeatureLevel::kTransactions) return {};
   logging::Logger().warn("refused the Kafka client at {} with the transactional id `{}`: {}", caller.peer.host,
                          clean_text(transactional_id, 249), kNeedsLevel);
-  return refuse(ErrorCode::kTransactionalIdAuthorizationFailed, kNeedsLevel);
+  // With the code above, the Java producer would drop the message.
+  return refuse(ErrorCode::kClusterAuthorizationFailed, kNeedsLevel);
 }
 
 void handle_init_producer_id(GroupService service, Call<InitProducerIdRequest> call) {
