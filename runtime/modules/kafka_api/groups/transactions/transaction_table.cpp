@@ -134,9 +134,10 @@ void TransactionTable::init_producer(InitProducerCall call, GroupReply<InitProdu
     active_.at(id).waiters.push_back({.deadline = context_.now.monotonic + context_.limits.transaction_wait, .resume = std::move(again)});
     return;
   }
-  if (!is_repeated) {
+  // A delayed repeat must not undo a commit, or a transaction in progress.
+  if (!is_repeated || stored.state == TransactionState::kCompleteAbort) {
     store(at, {.cluster_id = cluster_id_,
-               .producer = next_producer(stored),
+               .producer = is_repeated ? stored.producer : next_producer(stored),
                .previous = running,
                .scope = std::move(call.caller.scope),
                .timeout = call.timeout,
@@ -306,7 +307,7 @@ std::vector<std::string> TransactionTable::advance(GroupTime now) {
   }
   for (const std::string& id : expired) {
     const auto at = transactions_.find(id);
-    at->second.previous = {};
+    at->second.previous = at->second.producer;  // it may ask for the new epoch, as in Kafka 4
     decide(at, /*commits=*/false, /*fences=*/true);
   }
   return expired;
