@@ -161,6 +161,9 @@ void GroupTable::delete_group(const GroupCaller& caller, GroupReply<GroupStatus>
   auto [error, at] = find(caller, GroupError::kGroupIdNotFound);
   if (error == GroupError::kNone && !at->second.group.membership().members.empty()) error = GroupError::kNonEmptyGroup;
   if (error == GroupError::kNone) erase_group(at);
+  if (error == GroupError::kNone && pending_ != nullptr) {
+    for (const OffsetKey& key : pending_->pending_keys(caller.group)) pending_->supersede(caller.group, key);
+  }
   context_.outbox.add(std::move(reply), GroupStatus{error});
 }
 
@@ -177,7 +180,9 @@ void GroupTable::delete_offsets(const DeleteOffsetsCall& call, GroupReply<GroupB
   GroupBatchStatus result;
   for (const OffsetKey& key : call.keys) {
     result.items.push_back(in_use.contains(key.topic) ? GroupError::kGroupSubscribedToTopic : GroupError::kNone);
-    if (result.items.back() == GroupError::kNone) erase_offset(at, key);
+    if (result.items.back() != GroupError::kNone) continue;
+    erase_offset(at, key);
+    if (pending_ != nullptr) pending_->supersede(at->first, key);
   }
   context_.outbox.add(std::move(reply), std::move(result));
 }
