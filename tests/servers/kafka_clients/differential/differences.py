@@ -51,9 +51,19 @@ def differs_in_retries(m: Mismatch) -> bool:
     return m.at("Produce*.ErrorCode") and (m.kafka, m.sluice) == (OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER)
 
 
+def differs_in_transactional_batches(m: Mismatch) -> bool:
+    if not m.at("Produce*.ErrorCode") or not m.request["TransactionalId"]:
+        return False
+    return m.kafka in (INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE) and m.sluice in (INVALID_TXN_STATE, DUPLICATE_SEQUENCE_NUMBER)
+
+
 def differs_in_markers(m: Mismatch) -> bool:
     is_later = m.at("ListOffsets*") and m.kafka_parent.get("is_marker", False) and not 0 <= m.sluice_parent["Offset"] <= m.kafka_parent["Offset"]
     return is_later and not m.at("*ErrorCode")
+
+
+def differs_in_stable_offset(m: Mismatch) -> bool:
+    return (m.at("Fetch*.LastStableOffset") or m.at("ListOffsets*.Offset")) and 0 <= m.kafka < m.sluice == m.kafka_parent["LogStartOffset"]
 
 
 def differs_in_producers(m: Mismatch) -> bool:
@@ -61,8 +71,9 @@ def differs_in_producers(m: Mismatch) -> bool:
         return m.sluice == -1
     if m.at("DescribeProducers*.ActiveProducers[*]"):
         return m.sluice == ABSENT and m.kafka["LastSequence"] == -1
-    is_new_epoch = m.at("DescribeProducers*.ActiveProducers[*") and m.sluice_parent["ProducerEpoch"] > m.kafka_parent["ProducerEpoch"]
-    return is_new_epoch and m.sluice_parent["LastSequence"] == -1 and not m.at("*.CurrentTxnStartOffset")
+    if m.at("DescribeProducers*.ProducerEpoch"):
+        return m.sluice > m.kafka and m.sluice_parent["CurrentTxnStartOffset"] == -1
+    return m.at("DescribeProducers*.LastSequence") and m.kafka == -1
 
 
 def differs_in_versions(m: Mismatch) -> bool:
@@ -72,9 +83,10 @@ def differs_in_versions(m: Mismatch) -> bool:
 DIFFERENCES: dict[str, Callable[[Mismatch], bool]] = {
     "Versions": differs_in_versions,
     "Fencing": only_in_probes,
-    "Transactional batches": lambda m: m.at("Produce*.ErrorCode") and (m.kafka, m.sluice) == (INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE),
+    "Transactional batches": differs_in_transactional_batches,
     "Transactional offsets": only_in_probes,
     "Markers": differs_in_markers,
+    "Stable offset": differs_in_stable_offset,
     "Active producers": differs_in_producers,
     "Replicas": only_in_probes,
     "Internal topics": lambda m: (m.at("*[*__consumer_offsets]") or m.at("*[*__transaction_state]")) and m.sluice == ABSENT,

@@ -163,20 +163,25 @@ class RecordCalls:
                                                 for index in indexes + self.world.mostly([], indexes[:1], probability=0.03)]}
                   for name, indexes in self.world.partitions().items()]
 
-        def note_markers(kafka: Message, sluice: Message) -> None:
+        def annotate(kafka: Message, sluice: Message) -> None:
+            """Adds what the list of differences needs to know about each offset."""
             for key, topic in kafka["Topics"].items():
                 for index, found in topic["Partitions"].items():
-                    if found["Timestamp"] != -1 and (found["PartitionIndex"], found["Offset"]) in self.world.topics[topic["Name"]].markers:
-                        found["is_marker"] = sluice["Topics"][key]["Partitions"][index]["is_marker"] = True
+                    if known := self.world.topics.get(topic["Name"]):
+                        facts = {"is_marker": found["Timestamp"] != -1 and (found["PartitionIndex"], found["Offset"]) in known.markers,
+                                 "LogStartOffset": known.starts.get(found["PartitionIndex"], 0)}
+                        found.update(facts)
+                        sluice["Topics"][key]["Partitions"][index].update(facts)
         self.pair.call("ListOffsets", {"ReplicaId": -1, "IsolationLevel": self.rng.randint(0, 1), "Topics": topics, "TimeoutMs": TIMEOUT_MS},
-                       align=note_markers)
+                       align=annotate)
 
     def delete_records(self) -> None:
         topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "Offset": self.world.offset(name, index)} for index in indexes]}
                   for name, indexes in self.world.partitions().items()]
         for topic in self.pair.call("DeleteRecords", {"Topics": topics, "TimeoutMs": TIMEOUT_MS})["Topics"].values():
-            if any(partition["LowWatermark"] > 0 for partition in topic["Partitions"].values()):
-                self.world.topics[topic["Name"]].is_trimmed = True
+            for partition in topic["Partitions"].values():
+                if partition["LowWatermark"] > 0:
+                    self.world.topics[topic["Name"]].starts[partition["PartitionIndex"]] = partition["LowWatermark"]
 
     def find_epoch_end(self) -> None:
         topics = [{"Topic": name, "Partitions": [{"Partition": index, "CurrentLeaderEpoch": self.leader_epoch(), "LeaderEpoch": self.world.mostly(0, -1, 7)}

@@ -29,11 +29,15 @@ class Topic:
     configs: dict[str, str] = field(default_factory=dict)
     ends: dict[int, int] = field(default_factory=dict)
     markers: set[tuple[int, int]] = field(default_factory=set)  # partitions and offsets
-    is_trimmed: bool = False
+    starts: dict[int, int] = field(default_factory=dict)  # of the trimmed partitions
 
     @property
     def has_clock_times(self) -> bool:
         return self.configs[TIMESTAMP_TYPE] == "LogAppendTime"
+
+    @property
+    def is_trimmed(self) -> bool:
+        return bool(self.starts)
 
     def add_marker(self, partition: int) -> None:
         self.markers.add((partition, self.ends.get(partition, 0)))
