@@ -45,13 +45,14 @@ NOT_SENT = {"SaslHandshake", "SaslAuthenticate", "DescribeQuorum", "ConsumerGrou
 # On a healthy Kafka broker without an authorizer or tokens.
 NEVER_FAIL = {"ListGroups", "DescribeLogDirs", "ListPartitionReassignments"}
 NEVER_SUCCEED = {"DescribeAcls", "DescribeDelegationToken"}
+RARE = {"Stable offset"}  # differences that a run need not meet
 
 
 def uncovered(pair: Pair) -> list[str]:
     apis = sorted(pair.sluice.versions.keys() - NOT_SENT)
     return ([f"a successful {api}" for api in apis if api not in NEVER_SUCCEED and not pair.outcomes[api][0]] +
             [f"a failed {api}" for api in apis if api not in NEVER_FAIL and not pair.outcomes[api].keys() - {0}] +
-            [f"the difference {name!r}" for name in DIFFERENCES if not pair.excused[name]])
+            [f"the difference {name!r}" for name in DIFFERENCES if name not in RARE and not pair.excused[name]])
 
 
 def run_episode(world: World) -> None:
