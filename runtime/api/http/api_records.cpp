@@ -213,6 +213,7 @@ Result<Offset> start_offset(Api& api, const client::PartitionInfo& partition, co
 // Reads until there is a record, the wait is over or the server stops.
 Result<client::ReadResult> read_within(Api& api, client::PartitionRef partition, client::ReadRequest wanted, std::chrono::milliseconds wait,
                                        const std::stop_token& stop) {
+  constexpr std::chrono::seconds kSkipTimeMax{2};
   const auto deadline = std::chrono::steady_clock::now() + wait;
   std::uint64_t gap_offsets = 0;  // of all reads since the first
   for (;;) {
@@ -220,7 +221,9 @@ Result<client::ReadResult> read_within(Api& api, client::PartitionRef partition,
     wanted.wait_max = std::clamp(left, std::chrono::milliseconds(0), kWaitSlice);
     SLUICE_TRY(auto result, api.store.reader.read(partition, wanted));
     gap_offsets = result.gap_offsets += gap_offsets;
-    if (!result.records.empty() || wanted.wait_max.count() == 0 || stop.stop_requested()) return result;
+    // Markers and aborted records can fill a read, and an empty response would look like the end.
+    const bool skips_on = wanted.from < result.next && result.next < result.high_watermark && left > -kSkipTimeMax;
+    if (!result.records.empty() || (wanted.wait_max.count() == 0 && !skips_on) || stop.stop_requested()) return result;
     wanted.from = result.next;
   }
 }

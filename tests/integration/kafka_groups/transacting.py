@@ -8,6 +8,7 @@ from tests.support.waiting import wait_for
 class Writer:
     def __init__(self, servers, transactional_id, **settings):
         defaults = {"bootstrap.servers": servers, "transactional.id": transactional_id, "log_level": 0, "linger.ms": 0,
+                    "allow.auto.create.topics": False,  # a producer can outlive its test
                     "reconnect.backoff.max.ms": 200, "retry.backoff.ms": 20, "topic.metadata.refresh.interval.ms": 500}
         self.producer = Producer(defaults | {name.replace("_", "."): value for name, value in settings.items()})
         self.producer.init_transactions(60)

@@ -101,6 +101,11 @@ class Migration {
     }
     for (const client::PartitionInfo& part : topic.partitions) {
       if (part.refused) return fail(*part.refused);
+      if (part.open_transaction) {
+        return fail(kafka::Errc::kSetup, fmt::format("{} has an open Kafka transaction, which hides its newest records; run the daemon "
+                                                     "until the transaction has ended or timed out",
+                                                     name));
+      }
       if (part.compaction.end > part.first_offset) {
         return fail(kafka::Errc::kSetup, fmt::format("{} has been compacted, and Kafka cannot store its records at their offsets; copy "
                                                      "them with kafka_sink, then delete or purge the topic",
@@ -139,7 +144,7 @@ class Migration {
       if (expected < part.next_offset) part.gaps.push_back({expected, part.next_offset});
       if (part.gaps.size() > room) {
         return fail(kafka::Errc::kSetup,
-                    fmt::format("{} was imported with more than {} gaps between its offsets, and Kafka cannot store its records at their "
+                    fmt::format("{} has more than {} gaps from an import or from transactions, and Kafka cannot store its records at their "
                                 "offsets; copy them with kafka_sink, then delete or purge the topic",
                                 client::to_string(topic.name), kMigrationGapsMax));
       }
