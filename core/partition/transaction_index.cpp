@@ -32,7 +32,8 @@ Result<void> TransactionIndex::check(entry::ProducerSequence batch) const {
   if (known != nullptr && batch.epoch < known->ref.epoch)
     return fail(Errc::kFenced, fmt::format("producer {} sent epoch {}, but is at {}", batch.id, batch.epoch, known->ref.epoch));
   const bool is_open = known != nullptr && known->is_open() && known->ref.epoch == batch.epoch;
-  if (is_open == batch.is_transactional) return {};
+  // Only the coordinator raises the epoch of a transactional producer.
+  if (is_open == batch.is_transactional && (known == nullptr || batch.epoch == known->ref.epoch)) return {};
   return fail(Errc::kTransactionState, fmt::format("producer {} {}", batch.id,
                                                    is_open ? "sent an ordinary batch inside its transaction"
                                                            : "has no open transaction that includes this partition"));

@@ -40,6 +40,8 @@ class Transactions(unittest.TestCase):
         self.assertEqual(read_to_end(self.servers, TOPIC), ({0: "a", 1: "b"}, 3))
         self.assertEqual(self.over_http(), ["a", "b"])
         self.assertEqual(read_to_end(self.servers, TOPIC, isolation="read_uncommitted"), ({0: "a", 1: "b", 3: "X", 4: "c"}, 6))
+        self.daemon.post("groups/eager/reset", topic="shop/orders", offset=6)
+        self.assertEqual(self.daemon.get("groups/eager")["partitions"][0]["next_offset"], 6)
         first.abort()
         self.assertEqual(read_to_end(self.servers, TOPIC), ({0: "a", 1: "b", 4: "c"}, 7))
         self.assertEqual(self.over_http(), ["a", "b", "c"])
@@ -107,6 +109,7 @@ class Access(unittest.TestCase):
     def test_only_a_writer_of_the_same_streams_can_fence_a_producer(self):
         keys = ", ".join(f'{{ name = "{name}", role = "{role}", streams = ["{stream}"], key = "{name * 8}" }}' for name, role, stream in
                          [("shop", "read_write", "shop"), ("logs", "read_write", "logs"), ("view", "read_only", "shop")])
+        keys += f', {{ name = "root", role = "admin", key = "{"root" * 8}" }}'
         daemon = self.enterContext(Daemon(BUILD, settings=LISTENER, http_settings=f'socket = "api.sock"\napi_keys = [{keys}]'))
         daemon.api_socket = daemon.root / "api.sock"
         daemon.start()
@@ -115,6 +118,8 @@ class Access(unittest.TestCase):
         def writer(name):
             return Writer(bootstrap(daemon), "t", security_protocol="SASL_PLAINTEXT", sasl_mechanism="PLAIN", sasl_username=name,
                           sasl_password=name * 8)
+        for name in "shop", "root":
+            writer(name)
         owner = writer("shop").begin(TOPIC, "a")
         for name in "logs", "view":
             with self.assertRaises(KafkaException) as raised:

@@ -380,7 +380,7 @@ class Backend(unittest.TestCase):
         embedded = worker.config.read_text()
         worker.config.write_text(embedded.replace(LISTENER, ""))
         worker.use_kafka(self.broker.address(), self.name)
-        self.assertIn("kafka/many was imported with more than 4096 gaps", worker.output("migrate"))
+        self.assertIn("kafka/many has more than 4096 gaps", worker.output("migrate"))
         self.assertNotIn(f"{self.name}.".encode(), self.broker.kcat("-L"))
 
         on_kafka = worker.config.read_text()

@@ -20,7 +20,8 @@ std::string to_text(const std::string& directory, const log::RepairPlan& plan, b
   out += fmt::format("  refused: {} [{}]\n", plan.refusal->message(), plan.refusal->code());
   for (const std::string& step : plan.steps) out += fmt::format("  {}: {}\n", done ? "done" : "would do", step);
   return out + (done ? "  the remaining records are served after the next start; these steps are recorded in the file `repairs`\n"
-                     : "  nothing was changed; add --yes to proceed. Removed bytes are kept in the directory as *.cut-<n>\n");
+                     : "  nothing was changed; add --yes to proceed. Removed bytes are kept in the directory as *.cut-<n>\n"
+                       "  a Kafka transaction whose end is removed will be aborted in this partition\n");
 }
 
 json::object to_json(const std::string& directory, const log::RepairPlan& plan, bool done) {

@@ -198,9 +198,8 @@ Result<void> GroupCoordinator::serve(const GroupLog::Term& term, StepSender& sen
 
 bool GroupCoordinator::start_sweep(StepSender& sender) {
   const auto partitions = log_.user_partitions();
-  if (!partitions) return false;
-  for (const client::PartitionRef partition : *partitions) sender.find_open(partition);
-  return true;
+  if (partitions && leader_.feature_level() >= metadata::FeatureLevel::kTransactions) sender.find_open(*partitions);
+  return partitions.has_value();
 }
 
 // After a failure `appending_` stays set, so that no call replies from the table before resign() drops it.

@@ -267,16 +267,16 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       part.read.reset();
       const bool reaches_marker = read && ends_on_marker(part, *read);
       if (reaches_marker && read->records.empty()) {
-        add_marker(part);
+        add_marker(part, part.bounds->end);
       } else if (read && read->records.empty() && read->next > part.from) {
         skip_gap(part, *read);
         // Read again from this part on: some clients cross a gap only if the response has a record after it.
-        if (part.from < part.bounds->end) next_part_ = i;
+        if (part.from < part.bounds->end && !stops_skipping(part)) next_part_ = i;
       } else if (read) {
         // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
         if (!read->records.empty()) read->next = read->records.back().offset.next();
         encode(part, *read);
-        if (reaches_marker && part.from == read->next) add_marker(part);
+        if (reaches_marker && part.from == read->next) add_marker(part, part.bounds->end);
       } else if (part.records.empty()) {
         set_error(*part.out, to_refusal(read.error()).code);
       }
@@ -290,12 +290,20 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   // Kafka Streams, Connect and Spark wait until their position reaches the end offset.
-  void add_marker(Part& part) {
+  void add_marker(Part& part, Offset next) {
     const std::size_t before = part.records.size();
-    encode_marker(part.records, part.bounds->end - 1, leader_epoch(part.view));
+    encode_marker(part.records, next - 1, leader_epoch(part.view));
     bytes_ += part.records.size() - before;
-    part.from = part.bounds->end;
+    part.from = next;
     has_news_ = true;
+  }
+
+  // Skipping a large aborted transaction reads all of it, which can take longer than the client waits. A marker saves the progress.
+  bool stops_skipping(Part& part) {
+    if (!part.bounds->ends_with_marker || SteadyClock::now() < deadline_ + kSkipTimeMax) return false;
+    add_marker(part, part.from);
+    is_due_ = true;
+    return true;
   }
 
   // A consumer below the first offset has missed nothing if only a gap was deleted.
@@ -418,6 +426,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   static constexpr std::size_t kDecodedBytesMax = 8 * kFetchBytesMax;  // small partition limits discard most of each entry
   static constexpr std::size_t kParallelBytesMin = 32U << 10;
   static constexpr std::size_t kDiskReadBytes = 2U << 20;
+  static constexpr std::chrono::seconds kSkipTimeMax{1};
   static constexpr std::size_t kReadsAtOnceMax = 16;
   static constexpr std::size_t kBytesPerPartition = 48;  // of the response
 

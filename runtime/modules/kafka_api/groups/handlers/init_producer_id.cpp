@@ -21,7 +21,7 @@ void init_transactional_id(GroupService service, Call<InitProducerIdRequest> cal
       &TransactionTable::init_producer, std::move(init), [id, call = std::move(call)](const InitProducerResult& result) {
         if (result.error == GroupError::kPolicyViolation) {
           logging::Logger().warn(
-              "refused the transactional id `{}`: the limit of about a million ids is reached; idle ones expire in 7 days",
+              "refused the transactional id `{}`: the limit of about a million ids is reached; idle ones expire in a day",
               clean_text(id, 249));
         }
         call.respond({.error_code = to_transaction_code(result.error, call.version >= 4),

@@ -11,6 +11,7 @@ namespace sluice::kafka_api {
 namespace {
 
 constexpr std::chrono::milliseconds kStepRetryMax{1000};
+constexpr int kSweepRequestsMax = 16;
 
 }  // namespace
 
@@ -26,8 +27,20 @@ void StepSender::send(TransactionStep step) {
   guarded([&] { attempt(std::make_shared<Request>(Request{std::move(step)})); })();
 }
 
-void StepSender::find_open(client::PartitionRef partition) {
-  guarded([&] { attempt(std::make_shared<Request>(Request{.step = {.partition = partition}, .finds_open = true})); })();
+void StepSender::find_open(std::span<const client::PartitionRef> partitions) {
+  guarded([&] {
+    for (const client::PartitionRef partition : partitions) {
+      if (unanswered_.insert(partition).second) unasked_.push_back(partition);
+    }
+    for (int i = 0; i < kSweepRequestsMax; ++i) ask_next();
+  })();
+}
+
+void StepSender::ask_next() {
+  if (unasked_.empty()) return;
+  const auto request = std::make_shared<Request>(Request{.step = {.partition = unasked_.back()}, .finds_open = true, .asks_next = true});
+  unasked_.pop_back();
+  attempt(request);
 }
 
 void StepSender::stop() {
@@ -44,15 +57,19 @@ void StepSender::attempt(const RequestPtr& request) {
   }
   leader_.open_transactions(step.partition, guarded([this, request](const Result<std::vector<partition::TransactionRef>>& open) {
                               if (!open) return retry(request, open.error());
+                              unanswered_.erase(request->step.partition);
                               if (!open->empty()) callbacks_.on_open(request->step.partition, *open);
+                              if (std::exchange(request->asks_next, false)) ask_next();
                             }));
 }
 
 void StepSender::retry(const RequestPtr& request, const Error& error) {
   const bool is_missing = error.is(client::Errc::kPartitionNotFound);
   request->delay = std::min(2 * request->delay, kStepRetryMax);
-  client_.after(request->step.partition, request->delay,
-                guarded([this, request, is_missing] { is_missing ? confirm_deletion(request) : attempt(request); }));
+  client_.after(request->step.partition, request->delay, guarded([this, request, is_missing] {
+                  if (std::exchange(request->asks_next, false)) ask_next();
+                  is_missing ? confirm_deletion(request) : attempt(request);
+                }));
 }
 
 // This node may only be behind the catalog's primary.

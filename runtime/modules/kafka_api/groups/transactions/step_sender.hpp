@@ -5,6 +5,9 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <span>
+#include <vector>
 
 #include "runtime/modules/kafka_api/groups/transactions/transaction_types.hpp"
 
@@ -29,8 +32,8 @@ class StepSender : public std::enable_shared_from_this<StepSender> {
       : client_(client), leader_(leader), callbacks_(std::move(callbacks)) {}
 
   void send(TransactionStep step);
-  // Reports the partition's open transactions, if it has any.
-  void find_open(client::PartitionRef partition);
+  // Reports the open transactions of each partition that has any. It asks a few at a time, and none again while it has not responded.
+  void find_open(std::span<const client::PartitionRef> partitions);
   // Afterwards the sender uses neither the callbacks nor the clients.
   void stop();
 
@@ -38,6 +41,7 @@ class StepSender : public std::enable_shared_from_this<StepSender> {
   struct Request {
     TransactionStep step;
     bool finds_open = false;
+    bool asks_next = false;  // the next partition is asked after the first attempt
     std::chrono::milliseconds delay{10};
   };
   using RequestPtr = std::shared_ptr<Request>;
@@ -45,6 +49,7 @@ class StepSender : public std::enable_shared_from_this<StepSender> {
   // Returns a completion that calls `use` under the lock, unless the sender has stopped.
   template <typename Use>
   auto guarded(Use use);
+  void ask_next();
   void attempt(const RequestPtr& request);
   void retry(const RequestPtr& request, const Error& error);
   void confirm_deletion(const RequestPtr& request);
@@ -54,6 +59,8 @@ class StepSender : public std::enable_shared_from_this<StepSender> {
   const Callbacks callbacks_;
   std::recursive_mutex mutex_;  // the log may complete a request inside the call
   bool stopped_ = false;
+  std::set<client::PartitionRef> unanswered_;
+  std::vector<client::PartitionRef> unasked_;
 };
 
 }  // namespace sluice::kafka_api

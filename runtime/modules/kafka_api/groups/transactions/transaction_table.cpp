@@ -135,10 +135,12 @@ void TransactionTable::init_producer(InitProducerCall call, GroupReply<InitProdu
     return;
   }
   if (!is_repeated) {
+    // An administrator who fences a producer must not lock its key out.
+    StreamScope scope = stored.producer.id < 0 ? std::move(call.caller.scope) : stored.scope;
     store(at, {.cluster_id = cluster_id_,
                .producer = next_producer(stored),
                .previous = running,
-               .scope = std::move(call.caller.scope),
+               .scope = std::move(scope),
                .timeout = call.timeout,
                .number = stored.number});
   }
@@ -313,7 +315,10 @@ std::vector<std::string> TransactionTable::advance(GroupTime now) {
 }
 
 void TransactionTable::expire_ids(TimestampUs now) {
-  const TimestampUs idle_since = now - std::chrono::microseconds(context_.limits.transactional_id_retention).count();
+  // Flink takes a new id for each subtask and checkpoint, which can fill the table within a week.
+  const bool is_crowded = bytes_ > context_.limits.all_transactions_bytes / 4 * 3;
+  const std::chrono::microseconds retention = context_.limits.transactional_id_retention / (is_crowded ? 7 : 1);
+  const TimestampUs idle_since = now - retention.count();
   std::erase_if(transactions_, [&](const auto& item) {
     if (item.second.updated_at > idle_since || active_.contains(item.first)) return false;
     bytes_ -= transaction_bytes(item.first, item.second);

@@ -28,7 +28,7 @@ struct StoredTransaction {
   U128 cluster_id{};  // differs after a restore, which may have lost any of the producer's requests
   ProducerIdentity producer{};
   ProducerIdentity previous{};  // of a producer that asked for a new epoch, and may repeat that request
-  StreamScope scope{};          // of the API key that initialised the id
+  StreamScope scope{};          // of the API key that first initialised the id
   std::chrono::milliseconds timeout{};
   TransactionState state = TransactionState::kEmpty;
   std::uint64_t number = 0;
