@@ -13,6 +13,7 @@ data:
     address = "0.0.0.0:8090"
     metrics_address = "0.0.0.0:9464"
     tls = { cert_file = "/etc/sluice-tls/tls.crt", key_file = "/etc/sluice-tls/tls.key" }
+    # To add an API key, put it into the Secret sluice-api-keys, and list it here.
     api_keys = [{ name = "admin", role = "admin", key = "${file:/etc/sluice-api-keys/admin}" }]
 
     # Kafka clients use the same certificate and keys. For plaintext clients without a login, add tls = false and
@@ -28,7 +29,8 @@ data:
     retention.hard_bytes = "10GiB"
     segment_bytes = "1GiB"
 
-    # Enable these two lines after you create the Secret sluice-key-file.
+    # To encrypt stored secrets, put the key into the entry `key` of a Secret sluice-key-file before the first start, and enable
+    # these two lines.
     # [secrets]
     # key_file = "/etc/sluice-key-file/key"
 
@@ -153,7 +155,7 @@ spec:
           secret: {secretName: sluice-tls, defaultMode: 0440}
         - name: api-keys
           secret: {secretName: sluice-api-keys, defaultMode: 0440}
-        # Connector files refer to these as ${file:/etc/sluice-secrets/NAME}.
+        # Put the connectors' passwords into this Secret. Job files refer to them as ${file:/etc/sluice-secrets/NAME}.
         - name: secrets
           secret: {secretName: sluice-secrets, defaultMode: 0440, optional: true}
         - name: key-file

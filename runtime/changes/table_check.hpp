@@ -1,6 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Compares the tables of a change source with those of a mirror sink, and decides which snapshots to request. It does no I/O.
-// docs/guides/verify-mirror.md describes the rules under "Missing tables".
+//
+// It can overlook a missing table in these cases:
+// - The sink does not read the table's topic.
+// - The sink has 10,000 tables or more.
+// - The sink has `request_snapshots` off, and either did not start from `earliest` or first ran under a release without this check.
+// - The source has `snapshot = false` or `truncate_events = false`, or writes Debezium's event format.
+// - The source or the sink has a transform that could drop or redirect records, or converts them from or to a format other than JSON.
 #pragma once
 
 #include <chrono>

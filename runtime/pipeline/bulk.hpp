@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Batch sizes and pacing for connectors with the `bulk` capability. No I/O.
+//
+// Beyond 1000 records, a bulk source's batch grows only to 1.5 MiB per partition, or to 1 MiB in all with transforms. With transforms that
+// stay on one thread, or in a plugin's own process, `max_records` defaults to 1000.
 #pragma once
 
 #include <chrono>

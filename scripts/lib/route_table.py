@@ -24,23 +24,6 @@ def merge(into: Json, part: Json) -> None:
             into[name] = value
 
 
-def resolve(document: Json, item: Json) -> Json:
-    if "$ref" not in item:
-        return item
-    target = document
-    for name in item["$ref"].split("/")[1:]:
-        target = target[name]
-    return resolve(document, target)
-
-
-def inputs(document: Json, operation: Json) -> str:
-    parameters = [resolve(document, parameter) for parameter in operation.get("parameters", [])]
-    names = [f"**`?{item['name']}`**" if item.get("required") else f"`?{item['name']}`" for item in parameters if item["in"] == "query"]
-    body = resolve(document, operation.get("requestBody", {}).get("content", {}).get("application/json", {}).get("schema", {}))
-    names += [f"**`{name}`**" if name in body.get("required", []) else f"`{name}`" for name in body.get("properties", {})]
-    return ", ".join(names)
-
-
 def tables() -> str:
     document: Json = {}
     for part in sorted(ROOT.glob("runtime/api/http/openapi/*.json")):
@@ -48,8 +31,8 @@ def tables() -> str:
     rows: dict[str, list[str]] = defaultdict(list, {tag: [] for tag in FIRST_TAGS})
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
-            rows[operation["tags"][0]].append(f"| `{method.upper()} {path}` | {operation['summary']} | {inputs(document, operation)} |\n")
-    header = "| Route | Purpose | Input |\n|---|---|---|\n"
+            rows[operation["tags"][0]].append(f"| `{method.upper()} {path}` | {operation['summary']} |\n")
+    header = "| Route | Purpose |\n|---|---|\n"
     return "".join(f"\n### Routes: {tag}\n\n{header}{''.join(lines)}" for tag, lines in rows.items() if lines) + "\n"
 
 

@@ -3,7 +3,9 @@
 
 Each copies lines from a file to a topic, and then, in a new process, from that topic to a file. Neither compresses. Connect has its
 distribution's heap settings and delivers at least once; Sluice uses transactions and syncs its output file. Rates and CPU time leave out
-startup and the first fifth of the records. Needs a release build and tests/servers/kafka/install.sh."""
+startup and the first fifth of the records. The capacity estimate of docs/reference/kafka-backend.md takes its CPU times from runs with
+--bytes RECORD_SIZE on two cores, which also hosted the broker. The topic has one partition.
+Needs a release build and tests/servers/kafka/install.sh."""
 import argparse
 import filecmp
 import os

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+// A copy omits message.timestamp.type, so that clients see the original timestamps. A topic option of the connector, other than
+// `partitions`, overrides the copied config. Any `retention` option replaces all of the copied retention, and makes records age from their
+// arrival.
 #pragma once
 
 #include <map>

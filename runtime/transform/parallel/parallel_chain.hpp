@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Kafka Connect's SMTs run in parallel unless they use AvroConverter, or their `output_format` is a Sluice format in place of a converter.
+//
+// Sluice's own steps all stay on one thread if one of them is jq, python, deduplicate, sample, lookup or route_outbox, or has `computed`.
+// So they do with a key format, or a payload format other than auto, json, text or raw.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// The parameter connectorsOnly=false of /connector-plugins affects only the worker's plugins.
 #pragma once
 
 #include <string>

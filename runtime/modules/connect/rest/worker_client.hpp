@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+// A node makes at most five calls to the worker at a time. Further requests wait, and get 503 if no call ends for two seconds. Reads time
+// out within 30 seconds, and changes after 100.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The keys and values that Lenses' source connectors make from a message.
+//
+// The input format JsonSimpleConverter has no options, and names each schema after the record's key. The input format MsgKeyConverter is
+// Sluice's own. It turns text into Lenses' key, a struct of `topic` and `id`, and takes the option `schema.name`.
 #pragma once
 
 #include "runtime/modules/connect/smt/data.hpp"

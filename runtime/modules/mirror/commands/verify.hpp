@@ -7,6 +7,8 @@
 //   another one whose name differs only in case.
 // - problem: text and hint if the comparison failed, or null.
 // - repair: only after a repair, the earlier result in `before`, and `copied` (keys or table) or a `problem`.
+//
+// The JSON output has `source`, `sink`, `equal`, `tables` and `problems`. A table's `result` is equal, differs, undecided or not_compared.
 #pragma once
 
 #include <string>

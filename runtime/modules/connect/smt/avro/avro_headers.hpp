@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // The output format `avro_headers`, from which s3_sink writes the files of Confluent's AvroFormat.
+//
+// It drops the record's key and headers. It takes AvroConverter's options `connect.meta.data`, `enhanced.avro.schema.support` (here true by
+// default), `scrub.invalid.names` and `allow.optional.map.keys`.
 #pragma once
 
 #include "runtime/modules/connect/smt/smt.hpp"
