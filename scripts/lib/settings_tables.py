@@ -2,7 +2,7 @@
 """Writes the settings table of each bundled connector's README from its plugin's JSON Schema.
 
 The keys that docs/reference/connector-settings.md describes are only named, unless the connector has another type, default or range.
-So are the keys that a related connector's page describes in the same words, and the advanced keys.
+So are the keys that a related connector's page describes in the same words, the parts of `url`, and the advanced keys.
 """
 import argparse
 import json
@@ -11,30 +11,56 @@ import subprocess
 import sys
 import tomllib
 from collections.abc import Iterator
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 HEADER = "| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n"
 SHARED_PAGE = "docs/reference/connector-settings.md"
-TABLE = re.compile(re.escape(HEADER) + r"(?:\|.*\n)*(?:\n(?:It also has these |`sluice plugin inspect \w+` describes ).*\n)*")
+TABLE = re.compile(re.escape(HEADER) + r"(?:\|.*\n)*(?:\n(?:It also has these |You can write parts of |`sluice plugin inspect \w+` describes ).*\n)*")
 EDITIONS = "../../../docs/guides/upgrading.md#older-defaults"
 DERIVED = "../../../docs/reference/job-file.md#derived-settings"
 
-# The page that describes the settings which a connector has in common with a related one. That page must have no entry here.
+# The pages that describe the settings which a connector has in common with related ones. Such a page has no entry, or an earlier one.
 RELATED = {
-    "airbyte_source": "sources/singer_source", "kafka_sink": "sources/kafka_source", "mysql_cdc_source": "sources/postgres_cdc_source",
-    "mysql_sink": "sinks/postgres_sink", "mysql_source": "sources/postgres_source",
-} | dict.fromkeys(("clickhouse_sink", "elasticsearch_sink", "elasticsearch_source", "http_sink", "influxdb_sink", "influxdb_source", "loki_sink",
-                   "meilisearch_sink"), "sources/http_source")
+    "airbyte_source": ["singer_source"], "kafka_sink": ["kafka_source"], "mongodb_sink": ["mongodb_source"], "mqtt_sink": ["mqtt_source"],
+    "nats_sink": ["nats_source"], "s3_source": ["file_source"], "s3_sink": ["s3_source", "file_sink"],
+    "postgres_sink": ["postgres_cdc_source"], "postgres_source": ["postgres_cdc_source"], "mysql_cdc_source": ["postgres_cdc_source"],
+    "mysql_sink": ["postgres_sink", "mysql_cdc_source"], "mysql_source": ["postgres_source", "mysql_cdc_source"],
+} | {name: ["http_source"] for name in ("clickhouse_sink", "elasticsearch_sink", "elasticsearch_source", "http_sink", "influxdb_sink",
+                                        "influxdb_source", "loki_sink", "meilisearch_sink")}
 # A page describes these even if the related page does.
 ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "cursor_columns"}
+# These only repeat a part of the `url` that replaces them.
+URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
 # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition.
 ADVANCED = {
     "accept_unlogged_risk", "acknowledge_gaps_before", "create_scope", "default_id", "defer_tables", "follow_description", "full_schema",
     "infer_types", "keep_types", "key_format", "load", "mapping", "mirror_protocol", "narrow_numbers", "native_types", "new_url_starts_over",
     "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows", "payload_only", "row_views", "sink_schemas",
     "skip_foreign_schemas", "snapshot_as_reload", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers",
+    "allow_approximation", "connect_schemas", "csv.infer_types", "csv.survey", "detect_format", "existing_files", "export", "export_codec",
+    "export_columns", "export_compression", "export_file", "export_key", "failover_slot", "list_file", "native_ids", "nested_payload", "plan_file",
+    "query_name", "raw_bson", "split_events", "staged", "views",
+} | {
+    # Sizes, intervals and names of Sluice's own tables, whose defaults suit most jobs.
+    "checkpoint_collection", "checkpoint_index", "checkpoint_table", "conflict_retries", "connect_timeout", "flush_bytes", "insert_interval",
+    "insert_rows", "max_connections", "max_decompressed_body", "max_files", "max_objects", "max_open_objects", "max_request_size",
+    "max_response_size", "max_tables", "offsets_table", "page_rows", "page_size", "parquet.max_columns", "parquet.row_group_size", "part_size",
+    "queue_records", "refresh_interval", "retry_after", "snapshot_chunk_rows",
+}
+DEBEZIUM = ["debezium.*_list", "debezium.signal_*", "debezium.heartbeat_*", "debezium.publi*", "debezium.stream", "debezium.drop_in",
+            "debezium.replace_null_with_default", "debezium.snapshot_always", "debezium.schema_name_adjustment_mode", "debezium.[bhi]*_handling_mode"]
+# Patterns of the keys that are advanced in one connector. Most reproduce a property of a Kafka Connect connector.
+ADVANCED_IN = {
+    "file_source": ["ignore_older", "include_metadata", "include_timestamp", "split_by_folder"],
+    "mongodb_sink": ["bson.*", "date_fields", "topic_collections"],
+    "mongodb_source": ["debezium.*", "heartbeat_interval", "topic_prefix"],
+    "mysql_cdc_source": [*DEBEZIUM, "global_read_lock"],
+    "postgres_cdc_source": DEBEZIUM,
+    "s3_sink": ["avro_codec", "envelope", "object_template", "offset_digits", "rotate_interval", "schema_changes", "separator", "time_field",
+                "time_step", "timezone"],
 }
 
 Json = dict[str, Any]
@@ -147,6 +173,10 @@ def names(chosen: list[str], described: list[str]) -> str:
     return ", ".join(dict.fromkeys(f"`{section}.*`" if section in whole else f"`{key}`" for key, section in zip(keys, sections)))
 
 
+def is_advanced(connector: str, key: str) -> bool:
+    return key in ADVANCED or any(fnmatchcase(key, pattern) for pattern in ADVANCED_IN.get(connector, []))
+
+
 def table_of(name: str, schema: Json) -> str:
     every = list(rows(schema, "", default_notes(schema)))
     shared = rows_of(ROOT / SHARED_PAGE)
@@ -154,11 +184,18 @@ def table_of(name: str, schema: Json) -> str:
         shared = [row for row in shared if not key_of(row).startswith("tls.")]
     # Each group has the start of its sentence, its rows, and the rows at the place that the sentence names.
     groups = [(f"It also has these [shared settings](../../../{SHARED_PAGE}#keys)", [row for row in every if facts(row) in map(facts, shared)], shared)]
-    if page := RELATED.get(name):
-        related = rows_of(ROOT / "connectors" / page / "README.md")
-        groups.append((f"It also has these settings of [{Path(page).name}](../../{page}/README.md#settings)",
-                       [row for row in every if row in related and key_of(row) not in ESSENTIAL], related))
-    groups.append((f"`sluice plugin inspect {name}` describes these advanced settings", [row for row in every if key_of(row) in ADVANCED], every))
+
+    def add(start: str, chosen: list[str], described: list[str]) -> None:
+        groups.append((start, [row for row in chosen if not any(row in earlier for _, earlier, _ in groups)], described))
+
+    parts = URL_PARTS.intersection(schema["properties"].get("url", {}).get("x-sluice-replaces", []))
+    add("You can write parts of `url` separately", [row for row in every if key_of(row) in parts], every)
+    for page in RELATED.get(name, []):
+        folder = f"{page.rpartition('_')[2]}s/{page}"
+        related = rows_of(ROOT / "connectors" / folder / "README.md")
+        add(f"It also has these settings of [{page}](../../{folder}/README.md#settings)",
+            [row for row in every if row in related and key_of(row) not in ESSENTIAL], related)
+    add(f"`sluice plugin inspect {name}` describes these advanced settings", [row for row in every if is_advanced(name, key_of(row))], every)
     own = [row for row in every if not any(row in chosen for _, chosen, _ in groups)]
     return HEADER + "".join(own) + "".join(f"\n{start}: {names(chosen, described)}.\n" for start, chosen, described in groups if chosen)
 
@@ -185,7 +222,8 @@ def main() -> int:
     arguments = parser.parse_args()
     status = 0
     # A page that refers to a related one is written after it.
-    for readme in sorted(ROOT.glob("connectors/s*/*/README.md"), key=lambda readme: (readme.parent.name in RELATED, readme)):
+    rank = {name: number for number, name in enumerate(RELATED, 1)}
+    for readme in sorted(ROOT.glob("connectors/s*/*/README.md"), key=lambda readme: (rank.get(readme.parent.name, 0), readme)):
         page = updated(readme, arguments.build.resolve())
         if page is None:
             print(f"skipped {readme.parent.name}: the plugin is not built")

@@ -71,6 +71,18 @@ class SettingsTables(unittest.TestCase):
         self.assertEqual(re.findall(r"(shared settings|http_source|plugin inspect loki_sink).*: (.*)\.", table),
                          [("shared settings", "`tls.ca_file`"), ("http_source", "`username`"), ("plugin inspect loki_sink", "`load`")])
 
+    def test_a_key_is_named_once(self):
+        url = {"type": "string", "description": "Own.", "x-sluice-replaces": ["username", "database"]}
+        username = {"type": "string", "default": "", "description": "User for HTTP basic authentication."}
+        table = table_of("clickhouse_sink", {"properties": {"url": url, "username": username, "database": username}})
+        self.assertEqual(re.findall(r"^\| `(.+?)`", table, re.MULTILINE), ["url", "database"])
+        self.assertEqual(re.findall(r".*`username`.*", table), ["You can write parts of `url` separately: `username`."])
+
+    def test_a_key_can_be_advanced_in_one_connector(self):
+        schema = {"properties": {"time_field": {"type": "string", "description": "Own."}}}
+        self.assertIn("| `time_field` |", table_of("loki_sink", schema))
+        self.assertTrue(table_of("s3_sink", schema).endswith("---|\n\n`sluice plugin inspect s3_sink` describes these advanced settings: `time_field`.\n"))
+
 
 if __name__ == "__main__":
     main()
