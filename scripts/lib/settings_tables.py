@@ -34,27 +34,30 @@ RELATED = {
 ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "cursor_columns"}
 # These only repeat a part of the `url` that replaces them.
 URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
-# Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition.
 ADVANCED = {
-    "accept_unlogged_risk", "acknowledge_gaps_before", "create_scope", "default_id", "defer_tables", "follow_description", "full_schema",
-    "infer_types", "keep_types", "key_format", "load", "mapping", "mirror_protocol", "narrow_numbers", "native_types", "new_url_starts_over",
-    "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows", "payload_only", "row_views", "sink_schemas",
-    "skip_foreign_schemas", "snapshot_as_reload", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers",
-    "allow_approximation", "connect_schemas", "csv.infer_types", "csv.survey", "detect_format", "existing_files", "export", "export_codec",
-    "export_columns", "export_compression", "export_file", "export_key", "failover_slot", "list_file", "native_ids", "nested_payload", "plan_file",
-    "query_name", "raw_bson", "split_events", "staged", "views",
-} | {
+    # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition.
+    "accept_unlogged_risk", "acknowledge_gaps_before", "allow_approximation", "connect_schemas", "create_scope", "csv.infer_types", "csv.survey",
+    "default_id", "defer_tables", "detect_format", "existing_files", "export", "export_codec", "export_columns", "export_compression", "export_file",
+    "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types", "keep_existing_rows", "keep_types",
+    "key_format", "large_events", "list_file", "load", "mapping", "metadata_headers", "mirror_protocol", "narrow_numbers", "native_ids",
+    "native_types", "nested_payload", "new_url_starts_over", "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows",
+    "payload_only", "plan_file", "query_name", "raw_bson", "row_format", "row_views", "sink_schemas", "skip_foreign_schemas", "snapshot_as_reload",
+    "split_events", "staged", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers", "views",
     # Sizes, intervals and names of Sluice's own tables, whose defaults suit most jobs.
-    "checkpoint_collection", "checkpoint_index", "checkpoint_table", "conflict_retries", "connect_timeout", "flush_bytes", "insert_interval",
-    "insert_rows", "max_connections", "max_decompressed_body", "max_files", "max_objects", "max_open_objects", "max_request_size",
-    "max_response_size", "max_tables", "offsets_table", "page_rows", "page_size", "parquet.max_columns", "parquet.row_group_size", "part_size",
-    "queue_records", "refresh_interval", "retry_after", "snapshot_chunk_rows",
+    "ack_wait", "checkpoint_collection", "checkpoint_index", "checkpoint_table", "conflict_retries", "connect_timeout", "flush_bytes",
+    "idle_interval", "insert_interval", "insert_rows", "max_connections", "max_decompressed_body", "max_files", "max_objects", "max_open_objects",
+    "max_request_size", "max_response_size", "max_tables", "offsets_table", "page_rows", "page_size", "parquet.max_columns", "parquet.row_group_size",
+    "part_size", "queue_records", "refresh_interval", "retry_after", "snapshot_chunk_rows",
+    # Keys for an unusual server or value.
+    "activate_version", "addressing", "allow_separators", "auth_source", "catalog_flag", "check_foreign_keys", "max_failed_runs",
+    "paging.end_statuses", "parquet.skip_tombstones", "records_optional", "replace_nul", "sasl.extensions", "sasl.token_ca_file", "sasl.token_proxy",
+    "skip_tombstones", "stray_output", "tombstone_text", "truncate_decimals", "truncate_times", "wait_for_transactions", "zero_dates_as_null",
 }
 DEBEZIUM = ["debezium.*_list", "debezium.signal_*", "debezium.heartbeat_*", "debezium.publi*", "debezium.stream", "debezium.drop_in",
             "debezium.replace_null_with_default", "debezium.snapshot_always", "debezium.schema_name_adjustment_mode", "debezium.[bhi]*_handling_mode"]
 # Patterns of the keys that are advanced in one connector. Most reproduce a property of a Kafka Connect connector.
 ADVANCED_IN = {
-    "file_source": ["ignore_older", "include_metadata", "include_timestamp", "split_by_folder"],
+    "file_source": ["ignore_older", "include_metadata", "split_by_folder"],
     "mongodb_sink": ["bson.*", "date_fields", "topic_collections"],
     "mongodb_source": ["debezium.*", "heartbeat_interval", "topic_prefix"],
     "mysql_cdc_source": [*DEBEZIUM, "global_read_lock"],
