@@ -13,12 +13,18 @@
 namespace sluice::mongodb_sink {
 
 void BsonSettings::bind(Binding<BsonSettings>& b) {
-  b.optional("id", &BsonSettings::id, IdSource::kObjectId, "Source of the `_id` of a document that has none.");
+  b.optional("id", &BsonSettings::id, IdSource::kObjectId,
+             "Source of the `_id` of a document that has none. `object_id`, `uuid` and `binary_uuid` are derived from the record's "
+             "position, so they are the same in a replay, and predictable. `position` is TOPIC#PARTITION#OFFSET; if a transform splits "
+             "a record, the parts after the first add #1, #2 and so on. `key` is the whole key, `key_id` the key's `_id`, and "
+             "`value_id` the value's. `key_fields` and `value_fields` are a document of the paths in `id_fields`.");
   b.optional("id_fields", &BsonSettings::id_fields, {}, {.min = 0, .max = 256},
              "Paths that `key_fields` and `value_fields` copy into the `_id`.");
   b.optional("overwrite_id", &BsonSettings::overwrite_id, false, "Apply `id` to a document that has an `_id` too.");
   b.optional("write", &BsonSettings::write, Write::kReplace,
-             "Replace an existing document, reject the record, or set the record's fields.");
+             "Replace an existing document, reject the record, or set the record's fields. "
+             "`update_with_timestamps` also sets `_modifiedTS` and `_insertedTS`. With `insert`, a record that supplies its own `_id` "
+             "is dead-lettered when it is resent after a crash.");
   b.optional("business_key", &BsonSettings::business_key, false,
              "Find the document by the fields inside the `_id`, and do not store that `_id`.");
   b.optional("delete_on_tombstone", &BsonSettings::delete_on_tombstone, false,
@@ -51,7 +57,10 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("payload_field", &Settings::payload_field, "",
              "Store the payload in this field, as a string or binary data, instead of parsing it.");
   b.optional("date_fields", &Settings::date_fields, {}, {.min = 0, .max = 256},
-             "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds.");
+             "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds. "
+             "A path such as `items.at` also reaches into arrays, but not into a source database's JSON column. Text without a zone is "
+             "in UTC, and digits below a millisecond are dropped. Without `native_types`, `sluice mirror verify` then reports a row "
+             "as different.");
   b.optional("native_types", &Settings::native_types, false,
              "Choose BSON types by the source's column types, in collections that are new or empty.");
   b.optional("native_ids", &Settings::native_ids, false,

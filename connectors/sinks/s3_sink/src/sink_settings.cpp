@@ -20,7 +20,11 @@ constexpr Duration kTimeSpanMax = std::chrono::days(36'500);
 
 void bind_named_objects(Binding<SinkSettings>& b) {
   b.optional("object_template", &SinkSettings::object_template, "", {.min = 0, .max = 1000},
-             "The whole key of each object, with `{offset}`, instead of `path_template`. The settings down to `avro_codec` need it.");
+             "The whole key of each object, with `{offset}`, instead of `path_template`. The settings down to `avro_codec` need it. "
+             "It may also contain times and fields. A field is not escaped: `a/b` gives two directory levels, a null gives `null`, and "
+             "a missing field dead-letters the record. The sink never replaces an object. It reads an existing one into memory, and "
+             "continues after it if it has the same records, as from an earlier Kafka Connect job. An object holds at most 1,048,576 "
+             "records, and no transform may rename topics.");
   b.optional("offset_digits", &SinkSettings::offset_digits, kDefaultOffsetDigits, {1, 100}, "Pad `{offset}` with zeros to this width.");
   b.optional("time_field", &SinkSettings::time_field, "", "Field with the time for `path_time = \"field\"`, such as `source.ts_ms`.");
   b.optional("timezone", &SinkSettings::timezone, "UTC", {.min = 1, .max = 100}, "Zone of the times in keys: an IANA name or an offset.");
@@ -29,7 +33,12 @@ void bind_named_objects(Binding<SinkSettings>& b) {
   b.optional("rotate_interval", &SinkSettings::rotate_interval, Duration(0), {Duration(0), kTimeSpanMax},
              "Upload before a record whose `path_time` is this much later than the first record's. 0 turns it off.");
   b.optional("envelope", &SinkSettings::envelope, Envelope::kNone,
-             "`connect` reads JsonConverter's schema and payload, and writes the payload. Parquet gets the schema's types.");
+             "`connect` reads JsonConverter's schema and payload, and writes the payload. Parquet gets the schema's types. "
+             "Set the topic's converter as `input_format`. For `raw`, which writes each value as JSON without its schema, set "
+             "output_format = 'JsonConverter'. For `avro`, set output_format = { type = 'avro_headers' }. For `parquet`, set "
+             "output_format = { type = 'JsonConverter', decimal.format = 'NUMERIC' }. Connect's Date, Time, Timestamp and Decimal then "
+             "get Parquet's logical types, and Debezium's keep their underlying types. After a schema change, Parquet files can have "
+             "different columns without a warning.");
   b.optional("schema_changes", &SinkSettings::schema_changes, SchemaChanges::kSplit,
              "`split` starts new objects at each change of the envelope's schema. `backward` converts older versions to the open object's "
              "schema instead, and `forward` newer ones. Both drop the fields that it lacks. Avro always splits.");
@@ -125,7 +134,10 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "`snapshot` writes each table of a change source as plain rows, and deletes the files of its earlier snapshots. "
              "`upsert` keeps one Parquet row for each key.");
   b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
-             "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
+             "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there. "
+             "That directory is the part of `path_template` before any time, partition or field. The setting applies once to it and to "
+             "the `name=value` directories below it, and spares this job's own files. It covers files with the sink's extension, and "
+             "Sluice's CSV and JSON files. If you delete Sluice's data directory, your earlier files count as another job's.");
   bind_copy(b);
   b.section("csv", &SinkSettings::csv, "How to write CSV.");
   bind_parquet(b);

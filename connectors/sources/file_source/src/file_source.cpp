@@ -102,25 +102,46 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.value_alias("start_from", "end", "latest");
   b.alias("start_at", "start_from", {{"beginning", "earliest"}, {"end", "latest"}});
   b.optional("ignore_older", &FileSourceConfig::ignore_older, Duration(0), {Duration(0), std::chrono::days(3650)},
-             "Start at the end of a newly found file that has been unmodified for this long. 0 reads files of any age.");
+             "Start at the end of a newly found file that has been unmodified for this long. 0 reads files of any age. "
+             "Removing the setting does not bring skipped lines back.");
   b.optional("encoding", &FileSourceConfig::encoding, "auto", {.min = 1, .max = 64},
-             "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
+             "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`. "
+             "Invalid characters become U+FFFD. A byte order mark overrides the setting, and is dropped at the start of a line, as NUL "
+             "bytes are. `binary` turns all of this off.");
   b.optional("compression", &FileSourceConfig::compression, readers::Compression::kNone,
-             "Which compressed files to read and to drop from the default `exclude`. `auto` is gzip and zstd, detected by content.");
+             "Which compressed files to read and to drop from the default `exclude`. `auto` is gzip and zstd, detected by content. "
+             "Such a file is read once it is complete and its checksum matches. Other formats are skipped.");
   b.alias("gzip", "compression", {{"true", "gzip"}, {"false", "none"}});
   b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 1 * kMiB, {Size{1}, 64 * kMiB},
-             "Maximum size of a line, multiline record, CSV row or JSON value.");
+             "Maximum size of a line, multiline record, CSV row or JSON value. "
+             "A longer multiline record continues in a new record. The connector's failure policy applies to a record above the "
+             "daemon's `max_record_bytes`.");
   b.optional("long_line", &FileSourceConfig::long_line, readers::LongLine::kCut,
-             "Whether to truncate a longer line, skip it, or stop with an error.");
+             "Whether to truncate a longer line, skip it, or stop with an error. "
+             "A cut line has its original length in the header `file.line_bytes`. The counters are cut_lines_total and "
+             "skipped_lines_total, and a skipped line is only a warning. `stop` fails a one-off job; a daemon keeps retrying, which "
+             "can block other files.");
   b.optional("partial_line_wait", &FileSourceConfig::partial_line_wait, "5m", {.min = 1, .max = 64},
-             "A last line without a newline is delivered once the file has been unmodified for this long. A duration or `never`.");
+             "A last line without a newline is delivered once the file has been unmodified for this long. A duration or `never`. "
+             "The record then has the header `file.partial`, as after `rotated_wait` or at the end of a one-off job. If the line grows "
+             "later, its rest has `file.continued`; a CSV file stops at that row, unless you set `csv.keep_bad_rows`. A one-off job "
+             "waits this long for a writer that has the file open. With `never`, the line stays unread and fails that job.");
   b.optional("rotated_wait", &FileSourceConfig::rotated_wait, std::chrono::seconds(30), {Duration(0), std::chrono::hours(24)},
              "A rotated or deleted file is considered complete once it has been unmodified for this long.");
   b.optional("max_files", &FileSourceConfig::max_files, 512, {1, 16'384},
-             "Maximum files kept open (per directory with split_by_folder). Other files are opened when they change.");
+             "Maximum files kept open (per directory with split_by_folder). Other files are opened when they change. "
+             "The source keeps the most recently modified ones open, and uses at most half of the process's descriptor limit. The "
+             "gauge is open_files.");
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
-             "Read each directory independently, so that several `workers` can share the work.");
-  b.optional("include_metadata", &FileSourceConfig::include_metadata, true, "Give each record the file's key and the header `file.path`.");
+             "Read each directory independently, so that several `workers` can share the work. "
+             "Each directory is a split, with its own positions and its own limits of 30,000 tracked and `max_files` open files. Only "
+             "the first 1024 in name order are read. Turning it on later keeps the positions. It cannot be combined with start_from = "
+             "'latest'. A file that moves to another matching directory is read again, so avoid the setting if `paths` matches "
+             "logrotate's olddir. A file that is linked into several directories is read in its real one if that matches, and "
+             "otherwise in the one that sorts first, so a new link can repeat it.");
+  b.optional("include_metadata", &FileSourceConfig::include_metadata, true,
+             "Give each record the file's key and the header `file.path`, which has its last known path. The key is "
+             "<device>-<inode>-<serial>. The first two are in hex, and the serial is a number that the source gives each new file.");
   b.optional("include_timestamp", &FileSourceConfig::include_timestamp, false, "Use the time of reading as the origin timestamp.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
   b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines,
