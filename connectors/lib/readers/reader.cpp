@@ -2,7 +2,6 @@
 #include "connectors/lib/readers/reader.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <utility>
 
 #include "connectors/lib/parquet/library.hpp"
@@ -54,9 +53,7 @@ std::string format_extension(std::string_view name) {
   for (const std::string_view suffix : {".gz", ".zst"}) {
     if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
   }
-  std::string extension(name.substr(std::min(name.rfind('.'), name.size())));
-  std::ranges::transform(extension, extension.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return extension;
+  return folded_name(std::string(name.substr(std::min(name.rfind('.'), name.size()))));
 }
 
 Kind configured_kind(const Options& options) {

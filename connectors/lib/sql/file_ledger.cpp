@@ -56,16 +56,34 @@ void write_ledger_rows(const FileLedger::Rows& rows, const std::string& path) {
   if (!(std::ofstream(path) << json << ']' << std::flush)) refuse_load("cannot write " + path);
 }
 
+// The table and path of each file of the SOURCE that is in none of today's tables. They matter only while one of these has no files.
+FileLedger::Rows files_under_other_names(const FileLedger& ledger, const LedgerSettings& load, const std::string& of_source) {
+  std::string query = fmt::format("SELECT table_name, file_name FROM {} WHERE {}", ledger.name, of_source);
+  if (load.source_tables.empty()) return ledger.select(query);
+  std::vector<std::string> names;
+  std::string is_any_new = "SELECT CASE";
+  for (const std::string& table : load.source_tables) {
+    is_any_new += fmt::format(" WHEN NOT EXISTS (SELECT 1 FROM {} WHERE table_name = {} AND {}) THEN 1", ledger.name,
+                              names.emplace_back(ledger.literal(table)), of_source);
+  }
+  if (ledger.select(is_any_new + " ELSE 0 END").at(0).at(0) == "0") return {};
+  return ledger.select(fmt::format("{} AND table_name NOT IN ({})", query, fmt::join(names, ", ")));
+}
+
 }  // namespace
 
 FileLedger::Known FileLedger::export_entries(const LedgerSettings& load) const {
+  if (!load.source.empty()) {
+    const std::string of_source = "details LIKE " + literal('%' + load.source + '%');
+    const Rows own = select(fmt::format("SELECT entry FROM {} WHERE table_name = {} AND {} LIMIT 1", name, literal(target), of_source));
+    if (load.lists_others)
+      write_ledger_rows(own.empty() ? files_under_other_names(*this, load, of_source) : Rows(), load.directory + "/other-files.json");
+    return {.files = own.size()};
+  }
   const Rows rows = select(fmt::format(
       "SELECT entry, file_name, bytes, row_count, digest, loaded_at, details FROM {} WHERE table_name = {} ORDER BY entry DESC LIMIT {}",
       name, literal(target), load.entries_max));
   write_ledger_rows(rows, load.directory + "/known-files.json");
-  const bool may_be_renamed = rows.empty() && load.is_required;
-  write_ledger_rows(may_be_renamed ? select("SELECT table_name, file_name, details FROM " + name) : Rows(),
-                    load.directory + "/other-files.json");
   return {.files = rows.size(), .last_entry = rows.empty() ? 0 : std::stoull(rows.front().front())};
 }
 

@@ -31,7 +31,7 @@ struct FileLedger {
     std::uint64_t files = 0;
     std::uint64_t last_entry = 0;
   };
-  // Writes the newest entries into the load's directory, for the survey.
+  // Writes the newest entries into the load's directory, for the survey. With `load.source`, it counts at most one entry instead.
   [[nodiscard]] Known export_entries(const LedgerSettings& load) const;
   // The statements that record the load's files. Run them in its transaction, while the target is locked against other loads.
   // With `clears`, they delete all other entries. Throws if the load must not repeat a file that another load has recorded meanwhile.

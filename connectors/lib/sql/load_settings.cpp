@@ -22,13 +22,18 @@ std::optional<std::int64_t> start_of_load(std::string_view table) {
 }
 
 LedgerSettings ledger_settings_of(JsonValue ledger) {
+  std::vector<std::string> tables;
+  for (const JsonValue name : ledger["source_tables"]) tables.emplace_back(name.text());
   return {.directory = std::string(ledger["directory"].text()),
           .entries_max = static_cast<std::uint64_t>(ledger["entries_max"].as_int64().value_or(0)),
           .is_required = ledger["is_required"].as_bool() == true,
           .has_files = ledger["has_files"].as_bool() == true,
           .skips_files = ledger["skips_files"].as_bool() == true,
           .forgets = ledger["forgets"].as_bool() == true,
-          .last_entry = static_cast<std::uint64_t>(ledger["last_entry"].as_int64().value_or(0))};
+          .last_entry = static_cast<std::uint64_t>(ledger["last_entry"].as_int64().value_or(0)),
+          .source = std::string(ledger["source"].text()),
+          .lists_others = ledger["lists_others"].as_bool() == true,
+          .source_tables = std::move(tables)};
 }
 
 LoadSettings load_settings_of(JsonValue root) {

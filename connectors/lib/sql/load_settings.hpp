@@ -36,6 +36,10 @@ struct LedgerSettings {
   bool skips_files = false;       // the survey has relied on the entries
   bool forgets = false;           // the table was empty, so the entries up to `last_entry` are deleted
   std::uint64_t last_entry = 0;   // as `describe` has returned it
+  // With this digest of a SOURCE, `describe` only tells whether the table has one of its files.
+  std::string source = {};
+  bool lists_others = false;                    // if it has none, `describe` also lists the files of the SOURCE in other tables
+  std::vector<std::string> source_tables = {};  // the tables that this SOURCE has today, if it has several
 };
 
 struct LoadSettings {

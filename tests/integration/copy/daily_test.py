@@ -25,6 +25,22 @@ class Postgres(ServerDaily, PostgresCase):
         self.assertIn("meanwhile", self.finish(slow, 1)[1])
         self.assertEqual(self.rows(), "1|a")
 
+    def test_a_folder_of_known_tables_reads_only_their_entries(self):
+        self.write("shop/orders.csv", "id,total,v\n1,5,a\n")
+        self.write("shop/customers.csv", "id,name,city,country\n1,ann,Oslo,NO\n")
+        self.copy("shop", self.url, "--new-files")
+        self.sql(f"INSERT INTO {LEDGER} SELECT 'other', n, 'a.csv', 1, 1, '0', '', '{{}}' FROM generate_series(1, 50000) n; ANALYZE {LEDGER}")
+
+        def rows_read():
+            others = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'client backend' AND pid <> pg_backend_pid()"
+            wait_for(lambda: not self.sql(others), "the sessions to report their statistics")
+            return int(self.sql(f"SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_user_tables WHERE relname = '{LEDGER}'"))
+
+        before = rows_read()
+        self.write("shop/orders-2.csv", "id,total,v\n2,6,b\n")
+        self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"customers": 0, "orders": 1})
+        self.assertIn(rows_read() - before, range(1, 100))
+
     def test_a_plain_load_gives_a_subscriber_no_new_table(self):
         self.sql("CREATE PUBLICATION everything FOR ALL TABLES")
         self.load("id,v\n1,a\n")

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -16,11 +17,12 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/lifeline.hpp"
-#include "runtime/plugin/child_process.hpp"
 
 namespace sluice::app {
 namespace {
 
+constexpr const char* kChildOutputFile = "child.out";
+constexpr const char* kChildErrorsFile = "child.err";
 constexpr std::uint64_t kChildResultBytesMax = 256U << 20U;
 
 // The copy of a killed parent may still write to the earlier file.
@@ -30,19 +32,45 @@ plugin::Fd create_child_output(const std::filesystem::path& file) {
   return plugin::Fd(::open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
 }
 
-// Leaves the child to be reaped, so that its id stays valid for the signal.
-void await_child_copy(pid_t child, const std::stop_token& stop) {
-  const std::stop_callback interrupt(stop, [child] { ::kill(child, SIGTERM); });
+}  // namespace
+
+Result<ChildCopy> ChildCopy::start(std::vector<std::string> arguments, const std::filesystem::path& directory, bool is_json) {
+  SLUICE_TRY(const std::filesystem::path program, files::own_program());
+  if (is_json) arguments.insert(arguments.begin(), "--json");
+  arguments.insert(arguments.begin(), {program.string(), "copy"});
+  const plugin::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
+  const plugin::Fd output = create_child_output(directory / kChildOutputFile);
+  const plugin::Fd errors = create_child_output(directory / kChildErrorsFile);
+  if (!output.is_open() || !errors.is_open()) return fail(errno_error(errno, "cannot create a file in " + directory.string()));
+  SLUICE_TRY(plugin::Pipe lifeline, plugin::make_pipe());
+  const std::array descriptors{input.get(), output.get(), is_json ? errors.get() : STDERR_FILENO, lifeline.read.get()};
+  SLUICE_TRY(const pid_t child, plugin::start_child(std::move(arguments), descriptors));
+  if (kill_group_on_hangup(lifeline.read.get(), child)) return ChildCopy(child, std::move(lifeline), directory);
+  const int cause = errno;
+  plugin::end_child(child);
+  return fail(errno_error(cause, "cannot set up the pipe of the copy's process"));
+}
+
+boost::json::value ChildCopy::output_in(const std::filesystem::path& directory) {
+  boost::system::error_code invalid;
+  return boost::json::parse(files::read(directory / kChildOutputFile, kChildResultBytesMax).value_or(""), invalid);
+}
+
+// Leaves the child to be reaped, so that its id stays valid for a signal.
+void ChildCopy::await() const {
   siginfo_t exit{};
-  while (::waitid(P_PID, static_cast<id_t>(child), &exit, WEXITED | WNOWAIT) < 0 && errno == EINTR) {
+  while (::waitid(P_PID, static_cast<id_t>(id_), &exit, WEXITED | WNOWAIT) < 0 && errno == EINTR) {
   }
 }
 
-Error child_copy_error(std::string_view errors, const siginfo_t& exit) {
+Error ChildCopy::error(const siginfo_t& exit) const {
+  const std::string text = files::read(directory_ / kChildErrorsFile).value_or("");
+  const std::string_view errors = text;
   const std::string_view last = errors.substr(std::min(errors.rfind(R"({"error":)"), errors.size()));
   boost::system::error_code invalid;
   const boost::json::value report = boost::json::parse(last.substr(0, last.find('\n')), invalid);
-  if (invalid) return {CopyErrc::kFailed, fmt::format("the copy {}; {}", plugin::how_it_ended(exit), plugin::last_words(errors))};
+  const std::string ending = "the copy " + plugin::how_it_ended(exit);
+  if (invalid) return {CopyErrc::kFailed, errors.empty() ? ending : fmt::format("{}; {}", ending, plugin::last_words(errors))};
   const boost::json::value& told = value_field(report, "error");
   const std::string code = text_field(told, "code");
   const std::string message = text_field(told, "message");
@@ -57,30 +85,17 @@ Error child_copy_error(std::string_view errors, const siginfo_t& exit) {
   return error;
 }
 
-}  // namespace
-
 Result<boost::json::value> run_child_copy(std::vector<std::string> arguments, const std::filesystem::path& directory,
                                           const std::stop_token& stop) {
-  SLUICE_TRY(const std::filesystem::path program, files::own_program());
-  arguments.insert(arguments.begin(), {program.string(), "copy", "--json"});
-  const plugin::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-  const plugin::Fd output = create_child_output(directory / "child.out");
-  const plugin::Fd errors = create_child_output(directory / "child.err");
-  if (!output.is_open() || !errors.is_open()) return fail(errno_error(errno, "cannot create a file in " + directory.string()));
-  SLUICE_TRY(const plugin::Pipe lifeline, plugin::make_pipe());
-  SLUICE_TRY(const pid_t child,
-             plugin::start_child(std::move(arguments), std::array{input.get(), output.get(), errors.get(), lifeline.read.get()}));
-  if (!kill_group_on_hangup(lifeline.read.get(), child)) {
-    const int cause = errno;
-    plugin::end_child(child);
-    return fail(errno_error(cause, "cannot set up the pipe of the copy's process"));
+  SLUICE_TRY(const ChildCopy child, ChildCopy::start(std::move(arguments), directory, /*is_json=*/true));
+  {
+    const std::stop_callback interrupt(stop, [&] { ::kill(child.id(), SIGTERM); });
+    child.await();
   }
-  await_child_copy(child, stop);
-  const siginfo_t exit = plugin::end_child(child);
-  boost::system::error_code invalid;
-  boost::json::value result = boost::json::parse(files::read(directory / "child.out", kChildResultBytesMax).value_or(""), invalid);
-  if (exit.si_code == CLD_EXITED && exit.si_status == 0 && !invalid) return result;
-  return fail(child_copy_error(files::read(directory / "child.err").value_or(""), exit));
+  const siginfo_t exit = child.finish();
+  boost::json::value result = ChildCopy::output_in(directory);
+  if (exit.si_code == CLD_EXITED && exit.si_status == 0 && !result.is_null()) return result;
+  return fail(child.error(exit));
 }
 
 std::vector<std::string> own_copy_arguments() {

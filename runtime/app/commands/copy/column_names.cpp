@@ -21,21 +21,6 @@ bool is_name_punctuation(unsigned char c) {
   return c < 0x80U && std::isalnum(c) == 0;
 }
 
-// Covers the Latin, Greek and Cyrillic letters, which take at most two bytes.
-std::string name_in_lower_case(std::string name) {
-  static auto* const unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
-  for (std::size_t i = 0; i < name.size(); ++i) {
-    const auto lead = static_cast<unsigned char>(name[i]);
-    name[i] = static_cast<char>(std::tolower(lead));
-    if ((lead & 0xE0U) != 0xC0U || i + 1 == name.size() || unicode == nullptr) continue;
-    const wint_t lower = towlower_l((lead & 0x1FU) << 6U | (static_cast<unsigned char>(name[i + 1]) & 0x3FU), unicode);
-    if (lower < 0x80U || lower >= 0x800U) continue;
-    name[i] = static_cast<char>(0xC0U | lower >> 6U);
-    name[i + 1] = static_cast<char>(0x80U | (lower & 0x3FU));
-  }
-  return name;
-}
-
 std::string name_letters(const std::string& name) {
   std::string letters = name_in_lower_case(name);
   std::erase_if(letters, is_name_punctuation);
@@ -63,6 +48,20 @@ Error ambiguous_column(const std::string& one, const std::string& first, const s
 }
 
 }  // namespace
+
+std::string name_in_lower_case(std::string name) {
+  static auto* const unicode = newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+  for (std::size_t i = 0; i < name.size(); ++i) {
+    const auto lead = static_cast<unsigned char>(name[i]);
+    name[i] = static_cast<char>(std::tolower(lead));
+    if ((lead & 0xE0U) != 0xC0U || i + 1 == name.size() || unicode == nullptr) continue;
+    const wint_t lower = towlower_l((lead & 0x1FU) << 6U | (static_cast<unsigned char>(name[i + 1]) & 0x3FU), unicode);
+    if (lower < 0x80U || lower >= 0x800U) continue;
+    name[i] = static_cast<char>(0xC0U | lower >> 6U);
+    name[i + 1] = static_cast<char>(0x80U | (lower & 0x3FU));
+  }
+  return name;
+}
 
 std::string snake_case_name(std::string_view name) {
   const auto at = [&](std::size_t i) { return static_cast<unsigned char>(i < name.size() ? name[i] : ' '); };

@@ -12,6 +12,8 @@
 
 namespace sluice::app {
 
+// Covers the Latin, Greek and Cyrillic letters, which take at most two bytes.
+[[nodiscard]] std::string name_in_lower_case(std::string name);
 // "First Name" and "firstName" give "first_name". Characters beyond ASCII are kept. The result can be empty.
 [[nodiscard]] std::string snake_case_name(std::string_view name);
 // As snake_case_name(), but numbers make the results distinct and not empty.

@@ -2,7 +2,6 @@
 #include "runtime/app/commands/copy/input_files.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <cerrno>
 #include <filesystem>
 #include <fstream>
@@ -17,6 +16,7 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/advice.hpp"
+#include "runtime/app/commands/copy/column_names.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
 
 namespace sluice::app {
@@ -49,8 +49,7 @@ void add_matching_files(const std::string& pattern, std::vector<std::string>& fi
 }
 
 bool has_workbook_name(const std::string& path) {
-  std::string extension = fs::path(path).extension();
-  for (char& c : extension) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string extension = name_in_lower_case(fs::path(path).extension());
   return extension.starts_with(".xls") || extension == ".ods";
 }
 

@@ -15,11 +15,12 @@
 #include <sluice/base64.hpp>
 
 #include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/column_names.hpp"
+#include "runtime/app/commands/copy/described_table.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/input_tables.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
-#include "runtime/app/commands/copy/staged_table.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
@@ -30,9 +31,11 @@ namespace json = boost::json;
 namespace {
 
 constexpr const char* kSelectionFile = "loaded-files.json";
+constexpr const char* kOtherFilesFile = "other-files.json";
 constexpr std::uint64_t kSelectionBytesMax = 1ULL << 30U;
 // A load that skips nothing compares its files only with the most recent ones, so that it does not slow down over the years.
 constexpr std::int64_t kRecentEntries = 10'000;
+constexpr int kMovedDepthMax = 4;
 
 // The directory that the names of the input's files are relative to. It ends with a slash.
 std::string directory_of_source(const CopyJob& job) {
@@ -59,62 +62,68 @@ std::string source_digest(const CopyJob& job) {
   return fmt::format("{:016x}", xxh3_64(as_bytes(job.source.identity)));
 }
 
-// Whether the table has files from the SOURCE of `whole`.
-Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, const WorkDirectory& work, const json::value& table) {
+// Whether the table has files from the SOURCE of `whole`. `ledger` has further questions for the sink.
+Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, const WorkDirectory& work, const json::value& table,
+                                 json::object ledger = {}) {
   SLUICE_TRY(CopyJob job, make_copy_job(options_for_table(whole.options, table), config::process_environment()));
   job.input.is_named_by_file = true;
-  CopyEndpoints endpoints(job, work);
-  CopyState state{.console = console, .job = job, .work = work, .endpoints = endpoints};
-  state.attempt = {.slot = work.slot_name(), .edition = job.request.edition};
-  const std::unique_ptr<Publication> publication = make_staged_table(state);
-  std::ignore = publication->adopt();
-  SLUICE_CHECK(state.configure());
-  SLUICE_TRY(const json::value described, publication->describe());
-  if (value_field(described, "exists") != true || number_or_zero(value_field(described, "known"), "files") == 0) return false;
-  SLUICE_TRY(const std::string entries, files::read(work.path() / "known-files.json", kSelectionBytesMax));
-  return entries.contains(source_digest(whole));
-}
-
-std::string folded_table_name(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
+  ledger["source"] = source_digest(whole);
+  SLUICE_TRY(const DescribedTable described, describe_table(console, std::move(job), work, std::move(ledger)));
+  return value_field(described.facts, "exists") == true && number_or_zero(value_field(described.facts, "known"), "files") > 0;
 }
 
 using PathsByTable = std::map<std::string, std::set<std::string>>;
 
-// The files of this SOURCE that other tables have. The sink lists them when it describes a table that has no files.
-PathsByTable files_of_other_tables(const CopyJob& job, const WorkDirectory& work) {
+// The files of this SOURCE that other tables have, without their extensions.
+PathsByTable files_of_other_tables(const WorkDirectory& work) {
   boost::system::error_code invalid;
-  const json::value rows = json::parse(files::read(work.path() / "other-files.json", kSelectionBytesMax).value_or(""), invalid);
+  const json::value rows = json::parse(files::read(work.path() / kOtherFilesFile, kSelectionBytesMax).value_or(""), invalid);
   PathsByTable tables;
   if (invalid || !rows.is_array()) return tables;
-  const std::string source = source_digest(job);
-  for (const json::value& row : rows.get_array()) {
-    if (std::string_view(row.at(2).as_string()).contains(source)) tables[std::string(row.at(0).as_string())].emplace(row.at(1).as_string());
-  }
+  for (const json::value& row : rows.get_array())
+    tables[std::string(row.at(0).as_string())].insert(without_data_extension(std::string(row.at(1).as_string())));
   return tables;
+}
+
+// Whether `paths` has this file, which may have moved into a subdirectory or an archive.
+bool has_path_of(const std::set<std::string>& paths, const fs::path& file) {
+  fs::path end = without_data_extension(file.filename());
+  for (fs::path kept = file.parent_path(); kept.has_relative_path(); kept = kept.parent_path()) {
+    fs::path start = kept;
+    for (int depth = 0; depth <= kMovedDepthMax; ++depth, start = start.parent_path()) {
+      if (paths.contains(start / end)) return true;
+    }
+    if (std::distance(end.begin(), end.end()) > kMovedDepthMax) break;
+    end = kept.filename() / end;
+  }
+  return false;
 }
 
 bool has_any_file(const json::value& table, const std::set<std::string>& paths) {
   return std::ranges::any_of(array_field(table, "files"), [&](const json::value& file) {
     std::error_code ignored;
-    const std::string name = text_field(file, "name");
-    return paths.contains(name) || paths.contains(fs::weakly_canonical(name, ignored).string());
+    const fs::path name = text_field(file, "name");
+    const fs::path resolved = fs::weakly_canonical(name, ignored);
+    return has_path_of(paths, name) || (resolved != name && has_path_of(paths, resolved));
   });
 }
 
-// A table is named after the words that its files share, so orders_2.csv shortens the name that orders_1.csv has given.
+// A table is named after the words that its files share, so orders_2.csv shortens the name that orders_1.csv has given. A table whose
+// files have all moved to done/ would get that name. `names` has today's name of each table.
 Result<void> restore_table_names(const Console& console, const CopyJob& job, const WorkDirectory& work, PathsByTable earlier,
-                                 std::vector<json::value>& tables) {
-  std::vector<std::string> names;
-  for (const json::value& table : tables) {
-    SLUICE_TRY(const CopyJob own, make_copy_job(options_for_table(job.options, table), config::process_environment()));
-    names.push_back(folded_table_name(own.table));
-  }
-  std::erase_if(earlier, [&](const auto& known) { return std::ranges::count(names, folded_table_name(known.first)) > 0; });
+                                 std::vector<std::string> names, std::vector<json::value>& tables) {
+  std::ranges::transform(names, names.begin(), name_in_lower_case);
+  std::erase_if(earlier, [&](const auto& known) { return std::ranges::count(names, name_in_lower_case(known.first)) > 0; });
   for (std::size_t i = 0; i < tables.size(); ++i) {
     for (auto known = earlier.begin(); known != earlier.end(); ++known) {
-      if (!folded_table_name(known->first).starts_with(names[i]) || !has_any_file(tables[i], known->second)) continue;
+      const auto has_its_files = [&](const json::value& table) { return has_any_file(table, known->second); };
+      if (!has_its_files(tables[i])) continue;
+      if (!name_in_lower_case(known->first).starts_with(names[i])) {
+        // The user may have loaded the whole directory into a table of another name.
+        if (tables.size() == 1 || std::ranges::count_if(tables, has_its_files) > 1) continue;
+        SLUICE_TRY(const bool is_in_use, has_files_of_source(console, job, work, tables[i]));
+        if (is_in_use) continue;
+      }
       SLUICE_TRY(const bool exists, has_files_of_source(console, job, work, json::object{{"name", known->first}}));
       if (!exists) continue;
       tables[i].at("name") = known->first;
@@ -164,10 +173,16 @@ Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, con
   const auto is_own = [&](const json::value& table) { return table.at("name") == json::value(job.table); };
   if (!options.new_files || !options.tables.empty() || options.one_table || tables.empty() || std::ranges::any_of(tables, is_own))
     return false;
-  SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, json::object{{"name", job.table}}));
+  std::vector<std::string> today;
+  for (const json::value& table : tables) {
+    SLUICE_TRY(const CopyJob own, make_copy_job(options_for_table(options, table), config::process_environment()));
+    today.push_back(own.table);
+  }
+  const json::object question{{"lists_others", true}, {"source_tables", today.size() > 1 ? json::value_from(today) : json::array()}};
+  SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, json::object{{"name", job.table}}, question));
   if (!is_one_table) {
-    const PathsByTable earlier = files_of_other_tables(job, work);
-    SLUICE_CHECK(restore_table_names(console, job, work, earlier, tables));
+    const PathsByTable earlier = files_of_other_tables(work);
+    SLUICE_CHECK(restore_table_names(console, job, work, earlier, std::move(today), tables));
     if (tables.size() > 1) return false;
     const json::value evidence = was_several_tables(earlier) ? json::value(json::object{{"name", earlier.begin()->first}}) : nullptr;
     SLUICE_TRY(const bool has_siblings, evidence.is_null() ? Result<bool>(false) : has_files_of_source(console, job, work, evidence));

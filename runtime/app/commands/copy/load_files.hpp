@@ -21,7 +21,7 @@ namespace sluice::app {
 [[nodiscard]] boost::json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const boost::json::value& state);
 
 // A directory has one table or several, depending on today's files, but a load that skips files must use the tables of its earlier ones.
-// Gives a table its earlier name if further files have shortened it.
+// Gives a table its earlier name if further files have shortened it, or if its files have moved.
 // Returns whether the only one of `tables` is named after its files instead of the directory. Fails if the directory's has become several.
 [[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
                                                std::vector<boost::json::value>& tables);

@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <cctype>
 
 #include <fmt/format.h>
+
+#include "runtime/app/commands/copy/column_names.hpp"
 
 namespace sluice::app {
 namespace {
@@ -30,8 +31,7 @@ constexpr std::size_t kOutputExtensionBytesMax = 9;
 
 // The extension in lower case. The ends of `v1.2`, `backup.2026-03-01` and mktemp's names are none.
 std::string output_extension(const std::filesystem::path& name) {
-  std::string extension = name.extension().string();
-  for (char& c : extension) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string extension = name_in_lower_case(name.extension().string());
   const bool is_word = extension.size() > 1 && extension.size() <= kOutputExtensionBytesMax &&
                        (extension[1] >= 'a' || extension == ".7z") &&
                        extension.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789", 1) == std::string::npos;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/sqlite_address.hpp"
 
-#include <cctype>
 #include <filesystem>
 #include <fstream>
+
+#include "runtime/app/commands/copy/column_names.hpp"
 
 namespace sluice::app {
 namespace {
@@ -15,8 +16,7 @@ bool names_sqlite_file(const std::filesystem::path& path) {
   constexpr std::string_view kMagic("SQLite format 3\0", 16);
   std::string start(kMagic.size(), '\0');
   if (std::ifstream(path, std::ios::binary).read(start.data(), std::ssize(start)) && start == kMagic) return true;
-  std::string extension = path.extension().string();
-  for (char& c : extension) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const std::string extension = name_in_lower_case(path.extension().string());
   return extension == ".db" || extension == ".sqlite" || extension == ".sqlite3";
 }
 

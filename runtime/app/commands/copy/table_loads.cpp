@@ -1,11 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/table_loads.hpp"
 
-#include <fcntl.h>
-#include <sys/wait.h>
-
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <cerrno>
 #include <csignal>
@@ -16,17 +12,16 @@
 #include <boost/json.hpp>
 
 #include "core/base/checksum.hpp"
-#include "runtime/app/commands/copy/batch_writes.hpp"
+#include "runtime/app/commands/copy/child_copy.hpp"
+#include "runtime/app/commands/copy/described_table.hpp"
+#include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
-#include "runtime/app/commands/copy/staged_table.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
-#include "runtime/base/lifeline.hpp"
 #include "runtime/base/printable.hpp"
-#include "runtime/plugin/child_process.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -34,7 +29,6 @@ namespace json = boost::json;
 namespace {
 
 constexpr const char* kAssignedTableVariable = "SLUICE_COPY_TABLE";
-constexpr const char* kTableResultFile = "result.json";
 constexpr const char* kTableBadRowsFile = "bad-rows.jsonl";
 constexpr std::uint64_t kTableFileBytesMax = 256U << 20U;
 
@@ -49,37 +43,6 @@ struct ForwardedStop {
   }
 };
 
-// Null if the file is missing or incomplete.
-json::value read_table_file(const fs::path& file) {
-  boost::system::error_code invalid;
-  return json::parse(files::read(file, kTableFileBytesMax).value_or(""), invalid);
-}
-
-// The child of a killed parent may still write to the earlier file.
-plugin::Fd create_table_output(const fs::path& file) {
-  std::error_code ignored;
-  fs::remove(file, ignored);
-  return plugin::Fd(::open(file.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-}
-
-Result<siginfo_t> repeat_own_command(int output, int errors) {
-  SLUICE_TRY(const fs::path program, files::own_program());
-  std::vector<std::string> words;
-  std::ifstream command_line("/proc/self/cmdline");
-  for (std::string word; std::getline(command_line, word, '\0');) words.push_back(words.empty() ? program.string() : word);
-  const plugin::Fd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
-  if (words.empty()) return fail(CopyErrc::kFailed, "cannot read /proc/self/cmdline");
-  SLUICE_TRY(const plugin::Pipe lifeline, plugin::make_pipe());
-  SLUICE_TRY(const pid_t child, plugin::start_child(std::move(words), std::array{input.get(), output, errors, lifeline.read.get()}));
-  ForwardedStop::child = child;
-  const bool may_run = kill_group_on_hangup(lifeline.read.get(), child) && !ForwardedStop::is_requested;
-  siginfo_t exit{};
-  while (may_run && ::waitid(P_PID, static_cast<id_t>(child), &exit, WEXITED | WNOWAIT) < 0 && errno == EINTR) {
-  }
-  ForwardedStop::child = 0;
-  return plugin::end_child(child);
-}
-
 }  // namespace
 
 Result<bool> TableLoads::destination_has_rows(const Load& load) const {
@@ -90,14 +53,8 @@ Result<bool> TableLoads::destination_has_rows(const Load& load) const {
   if (job.destination.kind == CopyAddress::Kind::kS3) return true;
   if (!job.destination.is_database()) return fs::exists(fs::path(job.destination.path) / job.table, ignored);
   job.input.is_named_by_file = load.table.at("is_named_by_file") == true;
-  CopyEndpoints endpoints(job, work_);
-  CopyState state{.console = console_, .job = job, .work = work_, .endpoints = endpoints};
-  state.attempt = {.run = "copy_listing", .slot = work_.slot_name(), .edition = job.request.edition};
-  const std::unique_ptr<Publication> publication = job.is_sql_load() ? make_staged_table(state) : make_batch_writes(state);
-  std::ignore = publication->adopt();
-  SLUICE_CHECK(state.configure());
-  SLUICE_CHECK(publication->describe());
-  return !publication->check_may_fill();
+  SLUICE_TRY(const DescribedTable described, describe_table(console_, std::move(job), work_));
+  return !described.may_fill;
 }
 
 Result<void> TableLoads::prepare(InputTables tables) {
@@ -117,7 +74,7 @@ Result<void> TableLoads::prepare(InputTables tables) {
     std::string identity = digest + json::serialize(table.at("name"));
     for (const json::value& file : array_field(table, "files")) identity += json::serialize(json::array{file.at("name"), file.at("size")});
     Load& load = loads_.emplace_back(Load{std::move(table), root / fmt::format("{:016x}", xxh3_64(as_bytes(identity)))});
-    load.printed = read_table_file(load.directory / kTableResultFile);
+    load.printed = ChildCopy::output_in(load.directory);
     // Asking about the first table also reports an unreachable destination once, and not for each table.
     if (load.printed.is_null() && loads_.size() > 1) continue;
     SLUICE_TRY(const bool has_rows, destination_has_rows(load));
@@ -135,20 +92,18 @@ Result<void> TableLoads::run_child(Load& load) const {
   fs::create_directories(load.directory, reported_below);
   const fs::path list_file = load.directory / "list.json";
   SLUICE_CHECK(files::write_atomically(list_file, json::serialize(load.table), 0600));
-  const plugin::Fd output = create_table_output(load.directory / kTableResultFile);
-  const plugin::Fd errors = create_table_output(load.directory / "errors");
-  if (!output || !errors) return fail(errno_error(errno, "cannot create a file in " + load.directory.string()));
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread is at work
   setenv(kAssignedTableVariable, list_file.c_str(), /*replace=*/1);
   std::fflush(stdout);
-  SLUICE_TRY(const siginfo_t exit, repeat_own_command(output.get(), console_.json() ? errors.get() : STDERR_FILENO));
-  load.printed = read_table_file(load.directory / kTableResultFile);
-  if (!load.printed.is_null()) return {};
-  const std::string said = files::read(load.directory / "errors").value_or("");
-  boost::system::error_code invalid;
-  const json::value report = json::parse(std::string_view(said).substr(std::min(said.rfind(R"({"error":)"), said.size())), invalid);
-  if (!invalid) load.error = text_field(value_field(report, "error"), "message");
-  if (exit.si_code != CLD_EXITED && !ForwardedStop::is_requested) load.error = "its load " + plugin::how_it_ended(exit);
+  SLUICE_TRY(const ChildCopy child, ChildCopy::start(own_copy_arguments(), load.directory, console_.json()));
+  ForwardedStop::child = child.id();
+  if (!ForwardedStop::is_requested) child.await();
+  ForwardedStop::child = 0;
+  const siginfo_t exit = child.finish();
+  load.printed = ChildCopy::output_in(load.directory);
+  // Without --json, the user has seen the child's own error.
+  const bool has_news = exit.si_code == CLD_EXITED ? console_.json() : !ForwardedStop::is_requested;
+  if (load.printed.is_null() && has_news) load.error = child.error(exit).message();
   return {};
 }
 
@@ -239,7 +194,8 @@ Result<AssignedTable> take_assigned_table() {
   // NOLINTBEGIN(concurrency-mt-unsafe): no other thread exists yet
   const char* const variable = std::getenv(kAssignedTableVariable);
   if (variable == nullptr) return AssignedTable();
-  AssignedTable assigned{read_table_file(variable), variable};
+  boost::system::error_code invalid;
+  AssignedTable assigned{json::parse(files::read(variable, kTableFileBytesMax).value_or(""), invalid), variable};
   unsetenv(kAssignedTableVariable);
   // NOLINTEND(concurrency-mt-unsafe)
   if (assigned.table.is_object()) return assigned;
