@@ -27,6 +27,12 @@ class DailyHelpers(LoadHelpers):
         with (self.root / name).open("ab") as file:
             file.write(content.encode() if isinstance(content, str) else content)
 
+    def write_packed(self, name, text):
+        """A name such as a.zip/b.csv is the only member of an archive."""
+        start, found, member = name.partition(".zip/")
+        content = archive({member: text}) if found else gzip.compress(text.encode()) if name.endswith(".gz") else text
+        self.write(f"{start}.zip" if found else name, content)
+
     def deliver(self, name, content):
         """The file appears at once."""
         self.write("part", content)
@@ -93,12 +99,38 @@ class Daily(DailyHelpers):
         self.assertEqual((self.new_files(source="moved"), self.new_files(source="copied/*")[0]), ((0, 4), 0))
         self.assertEqual(self.rows(), "1|a\n2|b\n3|c\n4|d")
 
+    def test_a_file_is_recognised_after_it_was_archived(self):
+        moves = {"a.csv": "done/a.csv.gz", "b.csv": "b.zip/b.csv", "c.csv": "old/all.zip/t/c.csv", "d.csv": "done/2026/d.csv",
+                 "in/e.csv": "done/e_20260301.csv.gz", "in/f.csv": "done/in/f.csv.gz", "g.zip/g.csv": "g.csv", "in/h.csv.gz": "h.csv",
+                 "i.csv": "done/renamed.csv.gz", "j.csv": "done/j.csv.gz"}
+        texts = {name: f"id,v\n{number},a\n" for number, name in enumerate(moves)}
+        for name, text in texts.items():
+            self.write_packed(f"t/{name}", text)
+        self.assertEqual(self.new_files(), (10, 0))
+        texts["j.csv"] += "10,late\n"
+        (self.root / "t").rename(self.root / "originals")
+        for name, text in texts.items():
+            self.write_packed(f"t/{moves[name]}", text)
+        shutil.copystat(self.root / "originals/i.csv", self.root / "t/done/renamed.csv.gz")
+        self.write("t/a.csv", "id,v\n11,b\n")
+        self.assertEqual((self.new_files(), self.new_files()), ((2, 9), (0, 11)))
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT id) FROM t"), "12|12")
+
+    def test_an_archived_copy_is_not_loaded_beside_its_original(self):
+        self.write("t/a.csv", "id,v\n1,a\n")
+        self.new_files()
+        self.write_packed("t/done/a.csv.gz", "id,v\n1,a\n")
+        self.assertEqual(self.new_files(), (0, 1))
+        (self.root / "t/a.csv").unlink()
+        self.assertEqual((self.new_files(), self.rows()), ((0, 1), "1|a"))
+
     def test_equal_rows_on_another_day_are_another_file(self):
-        for name in ("t/1/stock.csv", "t/2/stock.csv", "t/3.csv"):
+        names = ["1/stock.csv", "2/stock.csv", "3.csv", "31.csv.gz", "4/stock.csv.gz"]
+        for name in names:
             shutil.rmtree(self.root / "t", ignore_errors=True)
-            self.write(name, "id,v\n1,a\n")
+            self.write_packed(f"t/{name}", "id,v\n1,a\n")
             self.assertEqual(self.new_files("--file-column", "file"), (1, 0))
-        self.assertEqual(self.sql("SELECT file FROM t ORDER BY 1").split(), ["1/stock.csv", "2/stock.csv", "3.csv"])
+        self.assertCountEqual(self.sql("SELECT file FROM t").split(), names)
 
     def test_a_changed_file_stops_the_load_unless_it_upserts(self):
         self.write("t/a.csv", "id,v\n1,a\n")
@@ -244,6 +276,20 @@ class Daily(DailyHelpers):
         self.write("shop/products.csv", "sku,price\nx,3\n")
         self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"products": 1})
 
+    def test_archived_files_stay_in_their_table(self):
+        orders = "id,total,v\n{},5,a\n"
+        self.write("shop/customers.csv", "id,name,city,country\n1,ann,Oslo,NO\n")
+        self.write("shop/orders-2026-03-01.csv", orders.format(1))
+        self.copy("shop", self.url, "--new-files")
+        for day, place in (2, "done/{}.gz"), (3, "done/march.zip/{}"):
+            name = f"orders-2026-03-0{day - 1}.csv"
+            self.write_packed("shop/" + place.format(name), orders.format(day - 1))
+            (self.root / "shop" / name).unlink()
+            self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"customers": 0, "orders": 0})
+            self.write(f"shop/orders-2026-03-0{day}.csv", orders.format(day))
+            self.assertEqual(self.copy("shop", self.url, "--new-files")["tables"], {"customers": 0, "orders": 1})
+        self.assertCountEqual(self.tables(), ["orders", "customers", LEDGER])
+
     def test_a_renamed_archive_is_known(self):
         self.write("t/monday.zip", archive({"t.csv": "id,v\n1,a\n"}))
         self.assertEqual(self.new_files(), (1, 0))
@@ -295,6 +341,23 @@ class Daily(DailyHelpers):
         self.arrives("3|c")
         summary = json.loads(self.stop())
         self.assertEqual((summary["resumed"], summary["tables"]), (True, {"t": 2}))
+
+    def test_a_follow_replaces_each_of_several_tables(self):
+        self.load("id,total,v\n9,5,old\n", name="orders.csv")
+        self.load("id,name,city,country,v\n9,ann,Oslo,NO,old\n", name="customers.csv")
+        self.write("shop/orders.csv", "id,total,v\n1,5,a\n")
+        self.write("shop/customers.csv", "id,name,city,country,v\n1,bob,Rome,IT,a\n2,half a row\n")
+        self.follow("--replace", source="shop")
+        self.until(lambda: "customers.csv line 3" in self.log.read_text(), "the error")
+        self.assertEqual((self.sql("SELECT id FROM orders"), self.sql("SELECT id FROM customers")), ("1", "9"))
+        self.deliver("shop/customers.csv", "id,name,city,country,v\n1,bob,Rome,IT,a\n2,eve,Graz,AT,b\n")
+        self.arrives("1|a\n2|b", "customers")
+        # Its summary shows that the replacing round has ended.
+        self.until(lambda: "Copied 2 rows to customers" in self.log.read_text().replace("public.", ""), "the round's end")
+        (self.root / "shop/orders.csv").unlink()
+        self.deliver("shop/orders-2026-03-02.csv", "id,total,v\n2,6,b\n")
+        self.arrives("1|a\n2|b", "orders")
+        self.stop()
 
     def test_a_follow_outlasts_a_faulty_file(self):
         self.sql("CREATE TABLE t (id int, v text); INSERT INTO t VALUES (0, 'old')")

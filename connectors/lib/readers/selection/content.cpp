@@ -61,4 +61,13 @@ std::uint64_t ContentDigest::value() const {
   return XXH3_64bits_withSeed(partial_.data(), partial_.size(), last_.seed);
 }
 
+ContentDigest digest_of_start(const SurveyInput& input, std::uint64_t limit) {
+  ContentDigest digest;
+  read_content(input, 0, [&](std::string_view chunk) {
+    digest.add(chunk.substr(0, std::min<std::uint64_t>(limit - digest.size(), chunk.size())));
+    return digest.size() < limit;
+  });
+  return digest;
+}
+
 }  // namespace sluice::readers

@@ -46,4 +46,7 @@ class ContentDigest {
   std::string partial_;
 };
 
+// The digest of at most `limit` bytes.
+[[nodiscard]] ContentDigest digest_of_start(const SurveyInput& input, std::uint64_t limit);
+
 }  // namespace sluice::readers

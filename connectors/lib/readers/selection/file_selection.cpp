@@ -45,16 +45,6 @@ std::string read_known_files(JsonValue arguments) {
   return json.str();
 }
 
-// The digest of at most `limit` bytes.
-ContentDigest digest_of_start(const SurveyInput& input, std::uint64_t limit) {
-  ContentDigest digest;
-  read_content(input, 0, [&](std::string_view chunk) {
-    digest.add(chunk.substr(0, std::min<std::uint64_t>(limit - digest.size(), chunk.size())));
-    return digest.size() < limit;
-  });
-  return digest;
-}
-
 void add_limited(std::vector<std::string>& texts, std::string text) {
   if (texts.size() < kSelectionNamesMax) texts.push_back(std::move(text));
 }
@@ -163,6 +153,23 @@ void FileSelection::match_by_content(File& file) {
   file.is_left_out = file.match.file == nullptr && !may_be_new;
 }
 
+void FileSelection::match_by_new_place(File& file) {
+  const std::vector<KnownFile*> above = known_.above(file.path);
+  file.match = KnownFiles::claim(file.input, above, /*trusts_start=*/false);
+  if (file.match.file != nullptr) return;
+  const std::vector<KnownFile*> repacked = known_.repacked_as(file.input, file.path);
+  if (const auto gone = std::ranges::find(repacked, false, &KnownFile::is_claimed); gone != repacked.end()) {
+    (*gone)->is_claimed = true;
+    file.match.file = *gone;
+    return;
+  }
+  // An archiving script deletes the original only after it has written the copy.
+  file.is_left_out = skips_known() && std::ranges::any_of(repacked, [&](const KnownFile* known) {
+                       const auto original = by_path_.find(known->path);
+                       return original != by_path_.end() && original->second->match.file == known && std::ranges::count(above, known) > 0;
+                     });
+}
+
 void FileSelection::note_change(const File& file) {
   const KnownFile* const own = known_.at(file.path);
   if (own == nullptr || own->is_claimed || own->rows == 0 || !file.input.is_matched) return;
@@ -224,6 +231,9 @@ std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, 
   for (File& file : files_) attempt(file, [&] { match_by_path(file); });
   for (File& file : files_) {
     if (file.match.file == nullptr && !file.is_left_out) attempt(file, [&] { match_by_content(file); });
+  }
+  for (File& file : files_) {
+    if (file.match.file == nullptr && !file.is_left_out && file.input.is_matched) attempt(file, [&] { match_by_new_place(file); });
   }
   std::vector<SurveyInput> parts;
   for (File& file : files_) {

@@ -62,6 +62,8 @@ class FileSelection {
   [[nodiscard]] bool must_wait(const File& file) const;
   void match_by_path(File& file);
   void match_by_content(File& file);
+  // For a file that has neither the inode nor the name of its entry. The evidence is weaker, so the other files choose first.
+  void match_by_new_place(File& file);
   [[nodiscard]] bool is_copy_of_other(const File& file) const;
   [[nodiscard]] std::optional<SurveyInput> part_to_load(File& file);
   void note_change(const File& file);

@@ -11,9 +11,13 @@
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/readers/plan/plan.hpp"
+#include "connectors/lib/readers/plan/spellings.hpp"
 
 namespace sluice::readers {
 namespace {
+
+// An archive's member can have thousands of directories in its name.
+constexpr std::size_t kComparedDirectoriesMax = 16;
 
 std::uint64_t ledger_number(std::string_view text, int base = 10) {
   std::uint64_t number = 0;
@@ -58,6 +62,33 @@ std::string_view last_components(std::string_view path, std::size_t slashes) {
     if (path[at - 1] == '/' && slashes-- == 0) return path.substr(at);
   }
   return path;
+}
+
+// A member's identity ends with its path in the archive.
+Packing packing_of(std::string_view path, std::string_view identity) {
+  return {compression_of_name(path), identity.find('/') != std::string_view::npos};
+}
+
+// Whether the file name of `path` has that of `earlier` among its words, as "a_20260301.csv.gz" has "a.csv".
+bool keeps_name(std::string_view earlier, std::string_view path) {
+  const std::string_view whole = last_components(unrotated_name(earlier), 0);
+  const std::string_view stem = whole.substr(0, whole.rfind('.'));
+  const std::string_view name = last_components(path, 0);
+  const auto is_in_word = [&](std::size_t at) { return at < name.size() && (is_ascii_letter(name[at]) || is_ascii_digit(name[at])); };
+  for (std::size_t at = name.find(stem); !stem.empty() && at != std::string_view::npos; at = name.find(stem, at + 1)) {
+    if (!is_in_word(at - 1) && !is_in_word(at + stem.size())) return true;
+  }
+  return false;
+}
+
+// Directories that differ only in their numbers hold the deliveries of different days.
+bool is_of_another_day(std::string_view earlier, std::string_view path) {
+  std::string one(earlier.substr(0, earlier.rfind('/') + 1));
+  std::string other(path.substr(0, path.rfind('/') + 1));
+  if (one == other) return false;
+  std::erase_if(one, is_ascii_digit);
+  std::erase_if(other, is_ascii_digit);
+  return one == other;
 }
 
 // `candidates` are sorted by their size.
@@ -123,6 +154,8 @@ KnownFiles::KnownFiles(std::string_view json) {
     by_path_.emplace(file.path, &file);
     if (!file.identity.empty()) by_identity_.emplace(file.identity, &file);
     by_unrotated_name_.emplace(unrotated_name(file.path), &file);
+    by_content_.emplace(std::pair(file.bytes, file.digest), &file);
+    packings_.insert(packing_of(file.path, file.identity));
   }
 }
 
@@ -146,6 +179,39 @@ std::vector<KnownFile*> KnownFiles::related(const SurveyInput& input, std::strin
   return found;
 }
 
+std::vector<KnownFile*> KnownFiles::above(std::string_view path) const {
+  path = unrotated_name(path);
+  std::vector<std::size_t> slashes;  // from the end
+  for (std::size_t at = path.size(); at > 0 && slashes.size() <= kComparedDirectoriesMax; --at) {
+    if (path[at - 1] == '/') slashes.push_back(at - 1);
+  }
+  std::vector<KnownFile*> found;
+  for (std::size_t last = 0; last < slashes.size(); ++last) {
+    for (std::size_t first = last + 1; first < slashes.size(); ++first) {
+      const std::string shorter = std::string(path.substr(0, slashes[first])).append(path.substr(slashes[last]));
+      for (auto [each, end] = by_unrotated_name_.equal_range(shorter); each != end; ++each) found.push_back(each->second);
+    }
+  }
+  return found;
+}
+
+std::vector<KnownFile*> KnownFiles::repacked_as(const SurveyInput& input, std::string_view path) const {
+  // These checks spare an ordinary new file a further reading.
+  const Packing packing = packing_of(path, input.identity);
+  if (packings_.size() == packings_.count(packing)) return {};
+  const auto sized = by_content_.lower_bound({input.size, 0});
+  if (packing.first == Compression::kNone && (sized == by_content_.end() || sized->second->bytes != input.size)) return {};
+  const ContentDigest digest = digest_of_start(input, UINT64_MAX);
+  std::vector<KnownFile*> found;
+  for (auto [each, end] = by_content_.equal_range({digest.size(), digest.value()}); each != end; ++each) {
+    const KnownFile& file = *each->second;
+    if (packing_of(file.path, file.identity) == packing || is_of_another_day(file.path, path)) continue;
+    // gzip and zstd keep a file's time.
+    if (keeps_name(file.path, path) || (!input.is_object() && file.modified_us == input.modified_us)) found.push_back(each->second);
+  }
+  return found;
+}
+
 FileMatch KnownFiles::claim(const SurveyInput& input, std::vector<KnownFile*> candidates, bool trusts_start) {
   std::erase_if(candidates, [](const KnownFile* file) { return file->is_claimed; });
   FileMatch match;
@@ -153,7 +219,10 @@ FileMatch KnownFiles::claim(const SurveyInput& input, std::vector<KnownFile*> ca
     match.file = *same;
   } else {
     // An object does not grow, and comparing it takes a download.
-    if (input.is_object()) std::erase_if(candidates, [&](const KnownFile* file) { return file->stored_bytes != input.size; });
+    const auto must_differ = [&](const KnownFile* file) {
+      return file->stored_bytes != input.size && compression_of_name(file->path) == compression_of_name(input.shown);
+    };
+    if (input.is_object()) std::erase_if(candidates, must_differ);
     if (candidates.empty()) return {};
     std::ranges::sort(candidates, {}, [](const KnownFile* file) { return std::pair(file->bytes, file->entry); });
     const KnownFile& first = *candidates.front();

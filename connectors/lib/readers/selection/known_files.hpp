@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "connectors/lib/readers/reader.hpp"
@@ -16,6 +18,9 @@ namespace sluice::readers {
 
 // "/logs/a.csv" for "/logs/a.csv.1", "/logs/a.csv-20260301.gz" and itself.
 [[nodiscard]] std::string_view unrotated_name(std::string_view path);
+
+// The compression that a file's name shows, and whether the file is a member of an archive or a workbook.
+using Packing = std::pair<Compression, bool>;
 
 // One entry of a table's ledger.
 struct KnownFile {
@@ -56,6 +61,10 @@ class KnownFiles {
   [[nodiscard]] KnownFile* at(std::string_view path) const;
   // The entries that the input may have under another path. `name` is its path below the source's directory.
   [[nodiscard]] std::vector<KnownFile*> related(const SurveyInput& input, std::string_view path, std::string_view name);
+  // The entries whose path is `path` without some of its directories, such as "t/a.csv" for "t/done/a.csv.gz" and "t/done.zip/a.csv".
+  [[nodiscard]] std::vector<KnownFile*> above(std::string_view path) const;
+  // The entries from which compressing, archiving or unpacking has probably made the input. They have exactly its content.
+  [[nodiscard]] std::vector<KnownFile*> repacked_as(const SurveyInput& input, std::string_view path) const;
   // Claims the longest unclaimed candidate that the input starts with. With `trusts_start`, only the end of a grown file is compared.
   [[nodiscard]] static FileMatch claim(const SurveyInput& input, std::vector<KnownFile*> candidates, bool trusts_start);
 
@@ -66,7 +75,9 @@ class KnownFiles {
   Index by_path_;
   Index by_identity_;
   Index by_unrotated_name_;
-  std::map<std::size_t, Index> by_name_;  // by the number of slashes in the name
+  std::map<std::size_t, Index> by_name_;                                           // by the number of slashes in the name
+  std::multimap<std::pair<std::uint64_t, std::uint64_t>, KnownFile*> by_content_;  // by size and digest
+  std::set<Packing> packings_;
 };
 
 }  // namespace sluice::readers

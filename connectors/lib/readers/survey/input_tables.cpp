@@ -221,7 +221,8 @@ std::vector<FileGroup> group_by_columns(const FileGroup& files) {
   return groups;
 }
 
-// A directory names the table if all its files belong to it. Dates and partitions such as `year=2026` are no names.
+// A directory names the table if all its files belong to it. Dates and partitions such as `year=2026` are no names, and neither is a
+// directory such as `done`, whose files are named like similar ones beside it.
 void label_files(std::vector<FileGroup>& groups, const std::string& root) {
   const auto named_directory = [&](const Candidate& file) {
     for (std::size_t start = root.size(), end = 0; (end = file.path.find('/', start)) != std::string::npos; start = end + 1) {
@@ -235,8 +236,12 @@ void label_files(std::vector<FileGroup>& groups, const std::string& root) {
     for (const Candidate* const file : group) owners[named_directory(*file)].insert(&group);
   }
   for (const FileGroup& group : groups) {
+    std::set<std::string> outside;
+    for (const Candidate* const file : group) {
+      if (named_directory(*file).empty() && !letters_of(file->stem).empty()) outside.insert(letters_of(file->stem));
+    }
     for (Candidate* const file : group) {
-      const std::string directory = file->is_named_sheet ? "" : named_directory(*file);
+      const std::string directory = file->is_named_sheet || outside.contains(letters_of(file->stem)) ? "" : named_directory(*file);
       file->label = directory.empty() || owners[directory].size() > 1 ? file->stem : without_extensions(without_directory(directory));
     }
   }
