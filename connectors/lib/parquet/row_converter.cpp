@@ -21,6 +21,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/parquet/typed_cells.hpp"
+#include "connectors/lib/parquet/usual_text.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -125,12 +126,15 @@ bool RowConverter::append_cells(const Schema& schema, std::span<const ColumnId> 
   try {
     for (std::size_t i = 0; i < members.size(); ++i) {
       blocks::Cell cell = cursors[i].next();
-      if (cell.kind == blocks::CellKind::kTyped) {
-        row.cells.emplace_back().column = members[i];
-        if (convert_typed_cell(cursors[i].encoding(), cell.text, column(members[i]), row.cells.back())) continue;
-        row.cells.pop_back();
-        cell = blocks::text_cell(cursors[i].encoding(), cell.text, printed_[i]);
-      }
+      if (cell.kind == blocks::CellKind::kNull) continue;
+      const bool is_typed = cell.kind == blocks::CellKind::kTyped;
+      const Column& target = column(members[i]);
+      Cell& added = row.cells.emplace_back();
+      added.column = members[i];
+      if (is_typed ? convert_typed_cell(cursors[i].encoding(), cell.text, target, added) : convert_usual_text(cell, target, added))
+        continue;
+      row.cells.pop_back();
+      if (is_typed) cell = blocks::text_cell(cursors[i].encoding(), cell.text, printed_[i]);
       if (!add_cell(members[i], cell)) return false;
     }
   } catch (const RecordError&) {

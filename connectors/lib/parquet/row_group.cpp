@@ -107,7 +107,9 @@ void RowGroup::extend(SchemaPtr schema) {
     if (buffers.width != 0) buffers.values.resize(buffers.length * buffers.width);
     buffers.member_bytes += buffers.width + (buffers.has_offsets ? 4 : 0);
     if (buffers.has_offsets) bytes_ += buffers.values.size();
-    if (id != kRoot && (*schema)[column.parent].type == TypeKind::kStruct) {
+    buffers.parent = column.parent;
+    buffers.is_member = id != kRoot && (*schema)[column.parent].type == TypeKind::kStruct;
+    if (buffers.is_member) {
       buffers_[column.parent].member_bytes += buffers.member_bytes;
     } else {
       bytes_ += buffers.length * buffers.member_bytes;
@@ -140,33 +142,36 @@ void RowGroup::fill_nulls(ColumnId id, std::size_t length) {
 }
 
 void RowGroup::append(const Row& row) {
-  const Schema& schema = *schema_;
+  // A store of a char could change any member, so the compiler would read each one again.
+  Buffers* const columns = buffers_.data();
+  std::size_t bytes = bytes_;
   // With many open files, the ends of these buffers are not in the CPU's cache. Their loads can overlap.
   for (const Cell& cell : row.cells) {
-    const Buffers& buffers = buffers_[cell.column];
+    const Buffers& buffers = columns[cell.column];
     __builtin_prefetch(buffers.validity.data() + buffers.validity.size(), 1);
     __builtin_prefetch(buffers.values.data() + buffers.values.size(), 1);
     if (buffers.has_offsets) __builtin_prefetch(buffers.offsets.data() + buffers.offsets.size(), 1);
   }
   for (const Cell& cell : row.cells) {
-    Buffers& buffers = buffers_[cell.column];
-    const ColumnId parent = schema[cell.column].parent;
-    if (cell.column == kRoot || schema[parent].type != TypeKind::kStruct) {
-      bytes_ += buffers.member_bytes;
-    } else if (buffers.length + 1 < buffers_[parent].length) {
-      fill_nulls(cell.column, buffers_[parent].length - 1);
+    Buffers& buffers = columns[cell.column];
+    if (!buffers.is_member) {
+      bytes += buffers.member_bytes;
+    } else if (buffers.length + 1 < columns[buffers.parent].length) {
+      fill_nulls(cell.column, columns[buffers.parent].length - 1);
     }
-    if (buffers.length % 8 == 0) buffers.validity += '\0';
-    if (!cell.is_null) buffers.validity.back() = static_cast<char>(buffers.validity.back() | 1 << (buffers.length % 8));
-    ++buffers.length;
+    const std::size_t bit = buffers.length++ % 8;
+    if (bit == 0) buffers.validity += '\0';
+    char& bits = buffers.validity.back();
     if (buffers.has_offsets) {
       buffers.offsets.push_back(end_offset(cell.column));
       buffers.values.append(cell.bytes.data(), cell.bytes.size(), cell.bytes.size());
-      bytes_ += cell.bytes.size();
+      bytes += cell.bytes.size();
     } else if (buffers.width != 0) {
       buffers.values.append(cell.fixed.data(), buffers.width, cell.fixed.size());
     }
+    if (!cell.is_null) bits = static_cast<char>(bits | 1 << bit);
   }
+  bytes_ = bytes;
 }
 
 std::size_t RowGroup::expected_length(ColumnId id) const {

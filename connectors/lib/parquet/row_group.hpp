@@ -35,6 +35,8 @@ class RowGroup {
     std::size_t width = 0;         // of a value of fixed width
     std::size_t member_bytes = 0;  // what a value adds to this column and to the members of a struct
     bool has_offsets = false;
+    bool is_member = false;  // of a struct
+    ColumnId parent = kRoot;
     std::string validity{};  // a bit for each value
     ColumnBytes values{};
     std::vector<std::int32_t> offsets{};  // where each value starts, in `values` or in the first child

@@ -4,7 +4,8 @@
 #include <cmath>
 
 #include <sluice/blocks/typed.hpp>
-#include <sluice/values/numbers.hpp>
+
+#include "connectors/lib/parquet/fixed_values.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -12,22 +13,6 @@ namespace {
 // The years 1 to 9999, in days since 2000.
 constexpr std::int64_t kUsualDaysBegin = -730'119;
 constexpr std::int64_t kUsualDaysEnd = 2'921'940;
-
-constexpr auto kDecimalPowers = [] {
-  std::array<values::Int128, kDecimalDigitsMax + 1> powers{1};
-  for (std::size_t i = 1; i < powers.size(); ++i) powers[i] = powers[i - 1] * 10;
-  return powers;
-}();
-
-values::Int128 decimal_power(int exponent) {
-  return kDecimalPowers.at(static_cast<std::size_t>(exponent));
-}
-
-// A narrower column takes the low bytes.
-bool set_fixed(auto value, Cell& cell) {
-  std::memcpy(cell.fixed.data(), &value, sizeof value);
-  return true;
-}
 
 bool set_finite(auto value, Cell& cell) {
   return std::isfinite(value) && set_fixed(value, cell);
@@ -45,16 +30,11 @@ bool set_decimal(const blocks::Numeric& number, const Column& column, Cell& cell
   return value < decimal_power(column.precision) && set_fixed(number.sign == blocks::Numeric::Sign::kMinus ? -value : value, cell);
 }
 
-bool set_microseconds(std::int64_t us, const Column& column, Cell& cell) {
-  if (column.scale == 3) return us % 1000 == 0 && set_fixed(us / 1000, cell);
-  return column.scale == 6 && set_fixed(us, cell);
-}
-
 }  // namespace
 
 bool convert_typed_cell(blocks::Encoding encoding, std::string_view bytes, const Column& column, Cell& cell) {
   using blocks::Encoding, blocks::kDayMicroseconds, blocks::kEpochDaysSince1970, blocks::read_big_endian;
-  if (column.notation || column.is_guess || column.origin == Origin::kInferred || column.origin == Origin::kConnect) return false;
+  if (!has_fixed_type(column)) return false;
   const TypeKind type = column.type;
   const bool is_integer = type == TypeKind::kInt32 || type == TypeKind::kInt64;
   switch (encoding) {

@@ -144,9 +144,56 @@ void compare_typed_blocks(std::mt19937_64& random, blocks::Encoding encoding) {
   compare_typed_block(random, encoding, "", Origin::kInferred);
 }
 
-TEST(ParquetBlocks, StoreWhatTheirRecordsStore) {
+// Changes a few characters of a usual value, so that many results lie just inside or outside its spelling and its range.
+std::string nearly(std::string text, std::mt19937_64& random) {
+  constexpr std::string_view kCharacters = "0000112345699-+.: TZe/";
+  for (auto changes = random() % 3; changes > 0 && !text.empty(); --changes) {
+    const std::size_t at = random() % text.size();
+    const auto change = random() % 6;
+    text.replace(at, change == 0 ? 0 : 1, change == 1 ? 0 : 1, kCharacters[random() % kCharacters.size()]);
+  }
+  return text;
+}
+
+void compare_nearly_usual_text(std::mt19937_64& random, const std::string& type, const std::vector<std::string>& usual) {
+  const auto schema = std::make_shared<Schema>();
+  schema->set_type(kRoot, TypeKind::kStruct, Origin::kDatabase);
+  schema->declare(schema->member(kRoot, "v"), type, random() % 2 == 0 ? Origin::kDatabase : Origin::kDeclared);
+  blocks::Builder builder;
+  builder.reset({.columns = {"v"}, .payload = {Piece::row(1)}});
+  for (; builder.rows() < 500; builder.end_row())
+    builder.add(0, random() % 3 == 0 ? blocks::CellKind::kBare : blocks::CellKind::kQuoted, nearly(usual[random() % usual.size()], random));
+  std::string bytes;
+  builder.finish(bytes);
+  const blocks::Block block = blocks::Block::parse(bytes).value();
+  const StoredBlock stored = store_block(block, schema, /*unwraps=*/false, /*reads_cells=*/true);
+  EXPECT_EQ(stored.text, store_block(block, schema, /*unwraps=*/false, /*reads_cells=*/false).text) << type;
+}
+
+std::uint64_t chosen_seed() {
   const char* const given = std::getenv("SLUICE_TEST_SEED");
-  const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
+  return given != nullptr ? std::stoull(given) : std::random_device()();
+}
+
+TEST(ParquetBlocks, ReadNearlyUsualTextAsTheirRecordsDo) {
+  const std::uint64_t seed = chosen_seed();
+  SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
+  std::mt19937_64 random(seed);
+  const std::vector<std::string> numbers{
+      "0", "-0.50", "7", "-999.99", "999999999", "2147483647", "922337203685477580", "123456789.123456789"};
+  const std::vector<std::string> dates{"2024-02-29", "1900-02-28", "0000-01-01", "9999-12-31"};
+  const std::vector<std::string> times{"2024-02-29 23:59:59",     "1969-12-31T00:00:00.001",          "0001-01-01 00:00:00.123456",
+                                       "2000-02-29T23:59:59.25Z", "9999-12-31 23:59:59.999999-23:59", "1969-12-31 20:00:00.5+02"};
+  for (const char* type : {"int32", "int64", "decimal(5,2)", "decimal(2,2)", "decimal(38,0)", "decimal(38,9)", "decimal(38,30)"})
+    compare_nearly_usual_text(random, type, numbers);
+  compare_nearly_usual_text(random, "boolean", {"true", "false"});
+  compare_nearly_usual_text(random, "date", dates);
+  for (const char* type : {"timestamp", "timestamptz", "timestamp(ms)", "timestamptz(ms)", "timestamptz(ns)"})
+    compare_nearly_usual_text(random, type, times);
+}
+
+TEST(ParquetBlocks, StoreWhatTheirRecordsStore) {
+  const std::uint64_t seed = chosen_seed();
   SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
   std::mt19937_64 random(seed);
   for (int round = 0; round < 1000 && !HasFailure(); ++round) compare_random_block(random, /*is_usual=*/round % 4 == 0);
