@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <cstring>
+#include <span>
 #include <utility>
 
 #ifdef __SSE2__
@@ -54,8 +55,10 @@ class CsvMarks {
 
   [[nodiscard]] std::uint64_t window_bits() const {
     if (line_.size() < sizeof(Vector)) return vector_bits(line_.data(), line_.size());
+    if (const char* const from = line_.data() + window_; window_ + kWindowBytes <= line_.size())
+      return vector_bits(from) | vector_bits(from + 16) << 16 | vector_bits(from + 32) << 32 | vector_bits(from + 48) << 48;
     std::uint64_t bits = 0;
-    for (std::size_t at = window_; at < std::min(window_ + kWindowBytes, line_.size()); at += sizeof(Vector)) {
+    for (std::size_t at = window_; at < line_.size(); at += sizeof(Vector)) {
       // The last vector overlaps the previous one, so nothing is read beyond the line.
       const std::size_t from = std::min(at, line_.size() - sizeof(Vector));
       bits |= vector_bits(line_.data() + from) >> (at - from) << (at - window_);
@@ -70,6 +73,11 @@ class CsvMarks {
   std::uint64_t bits_;
 };
 
+// Inlining it would cost the loop of split() its registers.
+[[gnu::noinline]] bool is_null_marker(const CsvDialect& dialect, std::string_view text) {
+  return std::ranges::count(dialect.null_values, text) > 0;
+}
+
 }  // namespace
 
 CsvScanner::CsvScanner(CsvDialect dialect)
@@ -80,15 +88,20 @@ CsvScanner::CsvScanner(CsvDialect dialect)
 bool CsvScanner::split(std::string_view line, std::vector<CsvCell>& cells) {
   if (dialect_.trim_spaces || line.empty() || (dialect_.escape != '\0' && line.find(dialect_.escape) != std::string_view::npos))
     return false;
-  cells.clear();
   undoubled_.clear();
   CsvMarks marks(line, delimiters_, quotes_);
+  // Most rows are as wide as the last one, so its cells are overwritten.
+  std::span<CsvCell> known = cells;
   const auto is_quote = [line](std::size_t at) { return at < line.size() && line[at] == '"'; };
   for (std::size_t start = 0, count = 0; count < CsvParser::kFieldsMax; ++count) {
     // Filling the cell in place is measurably faster than copying one.
-    CsvCell& cell = cells.emplace_back();
+    if (count == known.size()) [[unlikely]] {
+      cells.emplace_back();
+      known = cells;
+    }
+    CsvCell& cell = known[count];
     std::size_t end = marks.next();
-    if (is_quote(end) && end == start) {
+    if (end == start && is_quote(end)) [[unlikely]] {
       // A doubled quote ends one quoted part and starts the next.
       std::size_t parts = 0;
       for (; is_quote(end); ++parts) {
@@ -98,6 +111,7 @@ bool CsvScanner::split(std::string_view line, std::vector<CsvCell>& cells) {
         if (end != closing + 1) return false;
       }
       cell.text = {line.data() + start + 1, end - start - 2};
+      cell.is_null = false;
       if (parts > 1) {
         undoubled_.reserve(line.size());  // so that earlier cells never move
         cell.text = undouble_quotes(cell.text);
@@ -106,9 +120,12 @@ bool CsvScanner::split(std::string_view line, std::vector<CsvCell>& cells) {
       while (is_quote(end)) end = marks.next();
       const std::string_view text(line.data() + start, end - start);
       cell.text = text;
-      cell.is_null = text.size() <= null_bytes_max_ && std::ranges::count(dialect_.null_values, text) > 0;
+      cell.is_null = text.size() <= null_bytes_max_ && is_null_marker(dialect_, text);
     }
-    if (end == line.size()) return true;
+    if (end == line.size()) {
+      cells.resize(count + 1);
+      return true;
+    }
     start = end + 1;
   }
   return false;

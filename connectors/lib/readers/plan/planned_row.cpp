@@ -69,7 +69,7 @@ std::string_view PlannedRow::text() {
   return json_ += '}';
 }
 
-void PlannedRow::add_cells(blocks::Builder& builder) const {
+[[gnu::flatten]] void PlannedRow::add_cells(blocks::Builder& builder) const {
   for (std::size_t i = 0; const Field& field : fields_) builder.add(i++, field.cell.kind, field.cell.text);
 }
 

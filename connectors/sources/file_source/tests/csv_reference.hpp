@@ -19,7 +19,7 @@ inline bool scanner_agrees_with_parser(std::string_view line, std::size_t varian
                            .escape = (variant & 4) != 0 ? '\\' : '\0',
                            .null_values = (variant & 8) != 0 ? std::vector<std::string>{"", "N"} : std::vector<std::string>{}};
   readers::CsvScanner scanner(dialect);
-  std::vector<readers::CsvCell> cells;
+  std::vector<readers::CsvCell> cells(line.size() % 5, {.text = "of the last row", .is_null = true});
   if (!scanner.split(line, cells)) return true;
   CsvParser parser(dialect);
   if (parser.parse(line) != CsvParser::Row::kComplete || parser.fields().size() != cells.size()) return false;
