@@ -109,15 +109,11 @@ Connection::~Connection() {
   mongoc_client_reset(client_.get());
 }
 
-void Connection::wait() const {
-  if (running_.valid()) running_.wait();
-}
-
 bool Connection::run(std::function<bool()> request) {
   context_.throw_if_cancelled();
-  running_ = std::async(std::launch::async, std::move(request));
-  while (running_.wait_for(kCancelCheck) != std::future_status::ready) context_.throw_if_cancelled();
-  return running_.get();
+  thread_.start(std::move(request));
+  while (!thread_.is_idle_within(kCancelCheck)) context_.throw_if_cancelled();
+  return thread_.finish();
 }
 
 }  // namespace sluice::mongodb

@@ -5,12 +5,13 @@
 
 #include <cstdio>
 #include <functional>
-#include <future>
 #include <memory>
 #include <string>
 
 #include <sluice/context.hpp>
 #include <sluice/tls_settings.hpp>
+
+#include "connectors/lib/mongodb/request_thread.hpp"
 
 namespace sluice::mongodb {
 
@@ -54,16 +55,14 @@ class Connection {
   [[nodiscard]] mongoc_client_t* get() const { return client_.get(); }
   // Returns the request's result. Everything that the request uses must stay valid until wait() returns.
   [[nodiscard]] bool run(std::function<bool()> request);
-  void wait() const;
-  [[nodiscard]] bool is_idle_within(Duration time) const {
-    return !running_.valid() || running_.wait_for(time) == std::future_status::ready;
-  }
+  void wait() const { thread_.wait(); }
+  [[nodiscard]] bool is_idle_within(Duration time) const { return thread_.is_idle_within(time); }
 
  private:
   const Context& context_;
   std::unique_ptr<std::FILE, int (*)(std::FILE*)> identity_{nullptr, std::fclose};  // the client certificate and key, in memory
   std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
-  std::future<bool> running_;
+  RequestThread thread_;
 };
 
 }  // namespace sluice::mongodb
