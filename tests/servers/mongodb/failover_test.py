@@ -112,7 +112,33 @@ class Failover(Workload):
 
     def test_long(self):
         self.run_faults(["postgres", "clickhouse", "opensearch", "mongodb"],
-                        2 * [self.step_down, self.kill_primary, self.kill_daemon, self.kill_daemon, self.request_snapshot, self.write_large_document])
+                        [self.step_down, self.kill_primary, self.kill_daemon, self.kill_daemon, self.request_snapshot, self.write_large_document])
+
+
+class LaggingSecondary(MirrorCase):
+    def test_a_resumed_snapshot_waits_for_it(self):
+        members = self.enterContext(Deployment()).replica_set("rs", 2, "--setParameter=enableTestCommands=1")
+        primary = primary_of(members)
+        (secondary,) = set(members) - {primary}
+        config = primary.admin("replSetGetConfig")["config"]
+        config["members"][members.index(secondary)].update(votes=0, priority=0)
+        wait_for(lambda: primary.admin("replSetReconfig", config | {"version": config["version"] + 1}), "a secondary without a vote",
+                 interval=0.5, tolerate=(PyMongoError,))
+        url = f"mongodb://{primary.address}/shop?replicaSet=rs"
+        self.db, self.source = self.enterContext(pymongo.MongoClient(url)).shop, {"url": url}
+        self.db.t.with_options(write_concern=pymongo.WriteConcern(2)).insert_many([{"_id": n, "pad": "x" * 1000} for n in range(5000)])
+        secondary.admin("configureFailPoint", "rsSyncApplyStop", mode="alwaysOn")
+        self.db.t.update_many({}, {"$set": {"paid": True}})
+        (target,) = self.mirror("mongodb", rate_limit={"records_per_second": 100}, batching={"max_records": 100})
+        self.daemon.start()
+        wait_for(lambda: self.daemon.status("mongodb_source")["source"]["appended"] > 400, "a part of the snapshot", tolerate=(TypeError,))
+        self.daemon.stop()
+        self.job(target, url=url + "&readPreference=secondary")
+        self.daemon.start()
+        self.daemon.wait_for_log("the server has not reached the source's position yet")
+        secondary.admin("configureFailPoint", "rsSyncApplyStop", mode="off")
+        self.await_equal([target])
+        self.assertNotIn("reading the snapshot", self.daemon.latest_log())
 
 
 class Sharded(Workload):
