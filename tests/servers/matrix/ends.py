@@ -35,6 +35,7 @@ class Origin(End):
     routes = False  # writes a topic for each table
     can_edit = False  # has `edit`
     is_typed = True  # `id` arrives as a number
+    init_options = ()
 
     def add(self, rows):
         raise NotImplementedError

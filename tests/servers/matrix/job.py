@@ -12,7 +12,7 @@ def create_job(daemon, origin, destination, adjust=lambda file: file):
     daemon.config.unlink()
     addresses = {"source": origin.addresses(), "sink": destination.addresses()}
     run(daemon.program, "init", "--source", origin.plugin, "--sink", destination.plugin, "--dir", daemon.root,
-        "--topic", "main/position" if origin.routes else f"main/{TABLE}")
+        "--topic", "main/position" if origin.routes else f"main/{TABLE}", *origin.init_options)
     keys = {}
     for path in daemon.root.glob("connectors.d/*.toml"):
         file = tomllib.loads(path.read_text(encoding="utf-8"))

@@ -302,6 +302,7 @@ class Redis(Mqtt):
 
 class Mongodb(Origin):
     plugin = "mongodb"
+    init_options = ("--edition", "2")  # a later edition makes a mirror
 
     def addresses(self):
         self.case = catalogue_case("mongodb_source", "Source", self.name)
@@ -309,6 +310,22 @@ class Mongodb(Origin):
 
     def add(self, rows):
         self.case.send(rows)
+
+
+class MongodbTables(Origin):
+    plugin, routes = "mongodb", True
+
+    def addresses(self):
+        self.case = catalogue_case("mongodb_source", "Source", self.name)
+        settings = self.case.create() | {"collection": TABLE}
+        self.collection = self.case.db.create_collection(TABLE)
+        return settings
+
+    def add(self, rows):
+        self.collection.insert_many([dict(row) for row in rows])
+
+    def row(self, stored):
+        return stored["doc"]
 
 
 class Random(Origin):

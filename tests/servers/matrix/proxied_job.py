@@ -45,7 +45,7 @@ class ProxiedJob:
         self.origin.add(rows)
 
     def stored(self):
-        return sorted((int(row["id"]), row["text"]) for row in self.destination.rows())
+        return sorted((int(row["id"]), row["text"]) for row in map(self.origin.row, self.destination.rows()))
 
     def expect_rows(self, may_repeat=False):
         """Waits until the destination has the rows that were sent, and returns the seconds that this took."""

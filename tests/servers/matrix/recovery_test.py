@@ -48,7 +48,7 @@ GROUPS = {
     "postgres": [source(of.PostgresPolling), source(of.PostgresChanges), *sink_and_mirror(to.Postgres, of.MysqlChanges)],
     "mysql": [source(of.MysqlPolling), source(of.MysqlChanges), *sink_and_mirror(to.Mysql)],
     "clickhouse": sink_and_mirror(to.Clickhouse),
-    "mongodb": [source(of.Mongodb, may_repeat=True), *sink_and_mirror(to.Mongodb)],
+    "mongodb": [source(of.Mongodb, may_repeat=True), source(of.MongodbTables), *sink_and_mirror(to.Mongodb)],
     "opensearch": [source(of.Elasticsearch), *sink_and_mirror(to.Elasticsearch)],
     "iceberg": sink_and_mirror(to.Iceberg),
     "s3": [source(of.S3), sink(to.S3)],

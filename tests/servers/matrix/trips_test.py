@@ -74,6 +74,13 @@ class TripsCase(unittest.TestCase):
         self.check(job, f"{RECORDS} records", lambda: job.send(RECORDS), lambda: job.expect_rows(row.may_repeat))
         self.assertGreaterEqual(job.proxy.forwarded, RECORDS * ROW_BYTES, "the records have bypassed the proxy")
 
+    def count_document_updates(self):
+        job = ProxiedJob(self, of.MongodbTables, to.Postgres, "source")
+        job.send(RECORDS)
+        job.expect_rows()
+        job.sent = [(key, "new") for key, _ in job.sent]
+        self.check(job, f"{RECORDS} updates", lambda: job.origin.collection.update_many({}, {"$set": {"text": "new"}}), job.expect_rows)
+
     def count_changes(self, row):
         job = ProxiedJob(self, MirroredTables, row.destination, "sink")
         client = job.destination.client
@@ -98,6 +105,8 @@ def group_class(group, rows):
     tests = {f"test_{row.plugin}_with_{row.origin.__name__}": lambda self, row=row: self.count_records(row) for row in rows}
     mirrors = [row for row in rows if row.plugin.endswith("_sink") and row.origin.routes and issubclass(row.destination, to.Postgres)]
     tests |= {f"test_{row.plugin}_with_each_kind_of_change": lambda self, row=row: self.count_changes(row) for row in mirrors}
+    if group == "mongodb":
+        tests["test_mongodb_source_with_updates"] = TripsCase.count_document_updates
     return type(group, (TripsCase,), tests)
 
 
