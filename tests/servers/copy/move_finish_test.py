@@ -103,6 +103,11 @@ class Finish(MoveCase):
     def has_printed(self, text):
         return text in (self.root / "follow.log").read_text()
 
+    def assert_names_lock(self, tables):
+        owner = self.sql("SELECT pid FROM pg_locks WHERE relation = 'rooms'::regclass AND mode = 'AccessExclusiveLock'")
+        self.assertEqual((self.root / "follow.log").read_text(),
+                         f"The move waits for server process {owner} at the source to release its exclusive lock on table {tables}.\n")
+
     def test_a_table_that_is_dropped_while_the_move_begins_does_not_stop_it(self):
         self.old(KEYED + ROOMS)
         with self.copy_that_waits_for("shop", "DROP TABLE rooms", "--with-schema", "--follow") as process:
@@ -110,6 +115,22 @@ class Finish(MoveCase):
         wait_for(lambda: process.poll() is not None or self.has_printed("Ready to finish"), "the move to be ready", seconds=120)
         self.stop(process)
         self.finish_copy()
+        self.assert_moved()
+
+    def test_a_move_names_the_lock_on_an_unfollowed_table(self):
+        self.old(KEYED + ROOMS)
+        with self.copy_that_waits_for("shop", "LOCK rooms", "--with-schema", "--follow") as process:
+            self.assert_names_lock("public.rooms")
+        wait_for(lambda: process.poll() is not None or self.has_printed("Ready to finish"), "the move to be ready", seconds=120)
+        self.stop(process)
+        self.assertNotIn("exclusive lock", "".join(self.finish(self.start(OLD, NEW, "--finish"))))
+        self.assert_moved()
+
+    def test_a_one_off_move_names_the_locks_on_its_tables_and_partitions(self):
+        self.old(UNFOLLOWED)
+        with self.copy_that_waits_for("shop", "CREATE TEMP TABLE a (); LOCK a, rooms, all_hits", "--with-schema") as process:
+            self.assert_names_lock("public.all_hits and 1 more")
+        self.finish(process)
         self.assert_moved()
 
     def test_a_row_that_exists_only_while_it_is_copied_fails_the_finish(self):

@@ -8,16 +8,46 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/json_document.hpp>
 
 #include "catalog/deferred_tables.hpp"
+#include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
 
 namespace sluice::postgres {
 namespace {
+
+// One row for each transaction that keeps readers out of tables $1 or their partitions. A request that is still queued does so too.
+constexpr const char* kExclusiveLocks = R"(
+    SELECT coalesce('server process ' || min(pid), 'a prepared transaction'), min(format('%I.%I', nspname, relname)), count(*)
+    FROM pg_locks JOIN pg_class c ON c.oid = relation JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND locktype = 'relation'
+      AND mode = 'AccessExclusiveLock' AND ARRAY[c.oid, pg_partition_root(c.oid)::oid] && $1::oid[]
+    GROUP BY virtualtransaction ORDER BY 2, 1)";
+
+// Leaves out the locks that end within a second.
+std::string describe_locks(Connection& sql, const Context& context, const pg_dump::SourceFacts& facts) {
+  constexpr std::uint64_t kPollNs = 100'000'000;
+  const Connection::Parameters tables{fmt::format("{{{}}}", fmt::join(facts.tables, ","))};
+  const std::uint64_t deadline = deadline_after(context, Duration(1000));
+  Rows rows = sql.query(kExclusiveLocks, tables);
+  while (!rows.empty() && context.monotonic_ns() < deadline) {
+    context.wait_until_ns(context.monotonic_ns() + kPollNs);
+    rows = sql.query(kExclusiveLocks, tables);
+  }
+  std::string locks;
+  for (int i = 0; i < rows.size(); ++i) {
+    append_item(
+        locks,
+        fmt::format(R"({{"owner":"{}","table":{},"tables":{}}})", rows.view(i, 0), cutover::json_of(rows.view(i, 1)), rows.view(i, 2)),
+        ",");
+  }
+  return fmt::format(R"({{"locks":[{}]}})", locks);
+}
 
 void add_selection(Connection& sql, const CdcConfig& config, pg_dump::SourceFacts& facts) {
   const CatalogListing listing(sql, config.publication);
@@ -40,6 +70,7 @@ std::string act_for_move(Connection& sql, const CdcConfig& config, const Context
   if (arguments["stage"].text() == "deferred") return describe_deferred_tables(sql, observe, flag("versions"));
   pg_dump::SourceFacts facts{.slot = config.snapshot_only ? "" : config.slot, .publication = config.publication};
   add_selection(sql, config, facts);
+  if (arguments["stage"].text() == "locks") return describe_locks(sql, context, facts);
   if (config.defer_tables && flag("rehearse")) {
     for (const auto& [oid, table] : observe().deferred) facts.deferred.insert(oid);
   }

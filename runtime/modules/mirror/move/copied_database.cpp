@@ -55,7 +55,12 @@ class CopiedDatabase final : public DatabaseMove {
   }
 
   Result<bool> check() override {
+    std::future<Result<json::value>> locks;
+    if (request_.from_postgres && request_.with_schema && !console_.json())
+      locks = std::async(std::launch::async, request_.act, /*on_sink=*/false, "move", json::object{{"stage", "locks"}});
     SLUICE_TRY(const Move move, Move::open(ends_, {}, options_));
+    // The next stage reports any error of the source.
+    if (locks.valid()) announce_locks(locks.get().value_or(json::value()));
     return move.is_dumped();
   }
 
@@ -131,6 +136,15 @@ class CopiedDatabase final : public DatabaseMove {
   }
 
  private:
+  void announce_locks(const json::value& response) const {
+    for (const json::value& lock : array_field(response, "locks")) {
+      const std::uint64_t others = number_or_zero(lock, "tables") - 1;
+      console_.warn(fmt::format("The move waits for {} at the source to release its exclusive lock on table {}{}.",
+                                raw_field(lock, "owner"), raw_field(lock, "table"),
+                                others == 0 ? "" : fmt::format(" and {} more", others)));
+    }
+  }
+
   [[nodiscard]] Result<RemoteMirror> open_mirror(const Remote& job, const std::stop_token& stop) const {
     return RemoteMirror::open(
         job, {.source = "source", .sink = request_.sink, .tables = {}, .timeout_seconds = kCopyMirrorTimeoutSeconds, .jobs = request_.jobs},
