@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs Kafka's Java clients and tools, Kafka Streams, MirrorMaker, a Java compiler, and kafka-python from PyPI. Safe to run again.
+# Installs Kafka's Java clients and tools, Kafka Streams, MirrorMaker, Flink, a Java compiler, and kafka-python from PyPI. Safe to run again.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -8,6 +8,7 @@ target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-python # also named in clien
 
 "$here/../kafka/install.sh"
 "$here/../kafka/fetch-jars.sh" "$here/move-pom.xml" "$(dirname "$target")/kafka-4.1.1-move" # also named in move_test.py
+"$here/../kafka/fetch-jars.sh" "$here/flink-pom.xml" "$(dirname "$target")/flink-2.2.1"     # also named in exactly_once_test.py
 if ! command -v javac >/dev/null; then
   as_root=()
   ((EUID == 0)) || as_root=(sudo)
