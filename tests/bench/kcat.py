@@ -23,10 +23,10 @@ from pathlib import Path
 
 from tests.bench.job_runs import Running
 from tests.bench.jobs import touch_memory, unordered_digest
-from tests.bench.kafka_api import KAFKA_DEFAULTS, run_tool
+from tests.bench.kafka_api import KAFKA_DEFAULTS
 from tests.bench.parse_jobs import json_line
 from tests.support.daemon import Daemon
-from tests.support.kafka_broker import PARTITIONS, Broker
+from tests.support.kafka_broker import PARTITIONS, Broker, tool_command
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
 CASES = ("zstd", "consume", "plain", "partitions")
@@ -43,7 +43,8 @@ class Server:
     cpu_us: dict[str, list[float]] = field(default_factory=dict)
 
     def create(self, topic: str, partitions: int) -> None:
-        run_tool("TopicCommand", "--bootstrap-server", self.address, "--create", "--topic", topic, "--partitions", str(partitions), quick=True)
+        subprocess.run([*tool_command("org.apache.kafka.tools.TopicCommand"), "--bootstrap-server", self.address, "--create", "--topic", topic,
+                        "--partitions", str(partitions)], stdout=subprocess.DEVNULL, check=True)
 
     def measure(self, case: str, records: int, output: Path, *arguments: str) -> None:
         with output.open("wb") as file:
