@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 import java.nio.charset.StandardCharsets;
 import org.apache.flink.api.common.eventtime.WatermarkStrategy;
+import org.apache.flink.api.common.serialization.SerializationSchema;
 import org.apache.flink.api.common.serialization.SimpleStringSchema;
 import org.apache.flink.api.common.typeinfo.Types;
 import org.apache.flink.api.java.tuple.Tuple2;
@@ -31,6 +32,19 @@ public class FlinkCount {
     return settings;
   }
 
+  /** Writes one field as text. Flink cannot infer the type of a lambda here. */
+  static class Field implements SerializationSchema<Tuple2<String, Long>> {
+    private final int index;
+
+    Field(int index) {
+      this.index = index;
+    }
+
+    public byte[] serialize(Tuple2<String, Long> count) {
+      return count.getField(index).toString().getBytes(StandardCharsets.UTF_8);
+    }
+  }
+
   public static void main(String[] arguments) throws Exception {
     KafkaSource<String> source = KafkaSource.<String>builder()
         .setBootstrapServers(arguments[0])
@@ -45,8 +59,8 @@ public class FlinkCount {
         .setTransactionNamingStrategy(TransactionNamingStrategy.valueOf(arguments[2]))
         .setRecordSerializer(KafkaRecordSerializationSchema.<Tuple2<String, Long>>builder()
             .setTopic("counts")
-            .<Tuple2<String, Long>>setKeySerializationSchema(count -> count.f0.getBytes(StandardCharsets.UTF_8))
-            .<Tuple2<String, Long>>setValueSerializationSchema(count -> count.f1.toString().getBytes(StandardCharsets.UTF_8))
+            .setKeySerializationSchema(new Field(0))
+            .setValueSerializationSchema(new Field(1))
             .build())
         .build();
 

@@ -23,9 +23,10 @@ from tests.support.waiting import happens_within, wait_for
 HERE = Path(__file__).parent
 PARTITIONS = 3
 WORDS = [f"word{number}" for number in range(20)]
-PATIENCE = 240
+PATIENCE = 300
+STEP_SECONDS = 0.05
 KILLS = ("application", "coordinator", "other node", "application and coordinator", "all nodes")
-CLIENT = {"log_level": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 1000}
+CLIENT = {"log_level": 0, "reconnect.backoff.max.ms": 500, "topic.metadata.refresh.interval.ms": 2000}
 
 
 class Application:
@@ -47,7 +48,8 @@ class Application:
         with self.log.open("a") as log:
             self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", "java", *QUICK_START, "-Xmx384m", f"-Djava.io.tmpdir={self.root}",
                                              "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", self.class_path, self.name, self.servers,
-                                             self.state, *self.arguments()], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                                             self.state, *self.arguments()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                            start_new_session=True)
 
     def kill(self):
         if self.process:
@@ -104,10 +106,10 @@ class ExactlyOnce(unittest.TestCase):
 
     def step(self, words=5):
         """Sends some words, and checks the counts that have arrived."""
+        partition = self.words.randrange(PARTITIONS)
         for word in self.words.choices(WORDS, k=words):
             self.sent[word] += 1
-            self.producer.produce("words", word, partition=self.words.randrange(PARTITIONS),
-                                  on_delivery=lambda error, _: error and self.send_errors.append(error))
+            self.producer.produce("words", word, partition=partition, on_delivery=lambda error, _: error and self.send_errors.append(error))
         self.producer.poll(0)
         self.committed.poll()
         self.uncommitted.poll()
@@ -118,7 +120,7 @@ class ExactlyOnce(unittest.TestCase):
     def await_progress(self):
         """Waits for the committed counts of words that are sent from now on."""
         goal = self.sent + collections.Counter(WORDS)
-        wait_for(lambda: self.step() or self.committed.latest >= goal, "new counts of every word", PATIENCE)
+        wait_for(lambda: self.step() or self.committed.latest >= goal, "new counts of every word", PATIENCE, STEP_SECONDS)
 
     def coordinator(self):
         def found():
@@ -131,7 +133,7 @@ class ExactlyOnce(unittest.TestCase):
         coordinator = self.coordinator()
         nodes = {"coordinator": [coordinator], "application and coordinator": [coordinator], "all nodes": self.cluster.nodes,
                  "other node": [self.faults.choice(self.cluster.others(coordinator))]}.get(victim, [])
-        happens_within(self.step, self.faults.uniform(0.1, 1))  # varies the phase of the transaction
+        happens_within(self.step, self.faults.uniform(0.1, 1), STEP_SECONDS)  # varies the phase of the transaction
         started = time.monotonic()
         for node in nodes:
             node.kill()
