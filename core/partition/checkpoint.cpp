@@ -224,6 +224,7 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
   }
   if (*version >= kFirstVersionWithTransactions) {
     SLUICE_TRY(state.transactions_, TransactionIndex::decode(reader));
+    if (state.transactions_.empty()) return malformed_checkpoint("the list of transactions is empty");
     if (state.stable_offset() > state.next_offset_) return malformed_checkpoint("a transaction lies beyond the partition's end");
   }
   if (*version >= kFirstVersionWithTransactions ? !reader.finished() : *version == kFirstVersionWithPrefix) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// A group record that decodes must survive a round trip, and a table must run on it. The input is a key's size, the key and the value.
+// A record of the coordinator that decodes must survive a round trip, and a table must run on it. The input is a key's size, the key and
+// the value.
 #include "runtime/modules/kafka_api/groups/state/consumer_protocol.hpp"
-#include "runtime/modules/kafka_api/groups/state/group_table.hpp"
+#include "runtime/modules/kafka_api/groups/transactions/transaction_table.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -9,9 +10,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace sluice::kafka_api;
   ByteReader in(Bytes(reinterpret_cast<const std::byte*>(data), size));
   const auto key = in.get_bytes(in.get<std::uint8_t>().value_or(0));
-  GroupSnapshots groups;
-  if (!key || !replay_group_record(*key, in.remaining() == 0 ? std::nullopt : in.get_bytes(in.remaining()), groups)) return 0;
-  for (const auto& [id, group] : groups) {
+  LoadedCoordinator loaded;
+  if (!key || !loaded.replay(Offset(0), *key, in.remaining() == 0 ? std::nullopt : in.get_bytes(in.remaining()))) return 0;
+  for (const auto& [id, transaction] : loaded.transactions) {
+    const GroupRecord record = transaction_record(id, &transaction.stored);
+    LoadedCoordinator again;
+    SLUICE_ASSERT(again.replay(Offset(0), record.key, *record.value).has_value(), "decodes");
+    SLUICE_ASSERT(again.transactions.at(id).stored == transaction.stored, "round trip");
+  }
+  for (const auto& [id, group] : loaded.groups) {
     std::vector<GroupRecord> records{membership_record(id, &group.membership)};
     for (const auto& [partition, offset] : group.offsets) records.push_back(offset_record(id, partition, &offset));
     GroupSnapshots again;
@@ -23,9 +30,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
   }
   SeededRandom random(1);
-  GroupTable table(std::move(groups), {}, random, {});
-  table.advance({.monotonic = std::chrono::hours(1)});
-  table.expire_groups(TimestampUs(0));
+  TransactionTable table(std::move(loaded), U128{}, {}, random, {});
+  table.advance({.monotonic = std::chrono::days(100)});
+  table.groups().expire_groups(TimestampUs(0));
+  for (const TransactionStep& step : table.take_output().take_steps(Offset(100))) table.on_delivered(step).deliver();
+  table.expire_ids(TimestampUs(0));
   static_cast<void>(table.take_output());
   return 0;
 }

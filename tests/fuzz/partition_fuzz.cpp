@@ -31,7 +31,15 @@ void check_publish(Bytes bytes) {
   SLUICE_ASSERT(publish->prefix.records_from(publish->from) <= publish->prefix.records_from({}));
 }
 
+void check_aborted_block(Bytes bytes) {
+  const auto ranges = sluice::partition::decode_aborted_block(bytes);
+  if (!ranges) return;
+  SLUICE_ASSERT(sluice::partition::is_aborted_block(bytes));
+  SLUICE_ASSERT(sluice::partition::decode_aborted_block(sluice::partition::encode_aborted_block(*ranges)).value() == *ranges);
+}
+
 void check_op(Bytes bytes) {
+  check_aborted_block(bytes);
   check_block(bytes);
   check_publish(bytes);
   const auto op = sluice::partition::decode_op(bytes);

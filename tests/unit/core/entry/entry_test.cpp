@@ -117,13 +117,15 @@ TEST(Entry, RefusesFieldsThatDoNotBelongTogetherEvenWithARightChecksum) {
       {156, 0, 4, "entry.newer_release"},
       {156, 2, 4, "entry.newer_release"},
       {160, 0, 1, "entry.newer_release"},
-      {160, 5, 1, "entry.newer_release"},
+      {160, 5, 1, "entry.bad_shape"},  // the end of a transaction without its offset
+      {160, 6, 1, "entry.newer_release"},
       {161, 4, 1, "entry.newer_release"},
       {161, 2, 1, "entry.bad_shape"},
       {164, 1, 1, "entry.newer_release"},
-      {162, 8, 2, "entry.bad_shape"},   // a producer in an operation
-      {162, 64, 2, "entry.bad_shape"},  // row blocks in an operation
-      {162, 1024, 2, "entry.newer_release"},
+      {162, 8, 2, "entry.bad_shape"},     // a producer in an operation
+      {162, 64, 2, "entry.bad_shape"},    // row blocks in an operation
+      {162, 1024, 2, "entry.bad_shape"},  // transactional without a producer
+      {162, 2048, 2, "entry.newer_release"},
       {191, 1, 1, "entry.newer_release"},
   };
   for (const Forgery& forgery : forgeries) {
@@ -143,6 +145,25 @@ TEST(Entry, OfAGapMovesTheOffsetAndHasNoBody) {
   EXPECT_EQ(view->header().base_offset, Offset{100});
   EXPECT_EQ(view->header().next_offset, Offset{160});
   EXPECT_TRUE(view->body().empty());
+}
+
+TEST(Entry, ThatEndsATransactionTakesOneOffset) {
+  const SharedEntry end = EntryDraft::operation(EntryKind::kTransactionEnd, as_bytes(std::string_view("body"))).value().stamp(some_stamp());
+  EXPECT_EQ(EntryView::verify(end.view.bytes()).value().header().next_offset, Offset{101});
+  EXPECT_TRUE(end.header().takes_offsets());
+  ByteVector bytes = bytes_of(end);
+  forge(bytes, 120, 102, 8);
+  EXPECT_EQ(decode_entry_header(bytes).error().code(), "entry.bad_shape");
+}
+
+TEST(Entry, OfATransactionalBatchHasTheDocumentedFlags) {
+  BatchBuilder batch;
+  ASSERT_TRUE(batch.add(RecordView{}));
+  EntryDraft draft = std::move(batch).finish(std::nullopt).value();
+  draft.set_producer({.id = 7, .epoch = 1, .first = 3, .is_transactional = true});
+  EXPECT_EQ(draft.header().flags, 8 + 1024);
+  const SharedEntry stamped = std::move(draft).stamp(some_stamp());
+  EXPECT_TRUE(EntryView::verify(stamped.view.bytes()).value().header().producer().is_transactional);
 }
 
 TEST(EntryDraft, RefusesAnEmptyAndAnOverLongOperation) {

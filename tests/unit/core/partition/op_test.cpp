@@ -26,6 +26,8 @@ const std::vector<PartitionOp> kEveryOp{
     BeginSource{"in/a", Epoch(9)},
     ForgetConnector{"orders"},
     RegisterGroup{"orders"},
+    BeginTransaction{{7, 1, 3}, "payments"},
+    EndTransaction{{7, 1, 3}, true, Offset(9)},
 };
 
 // The worked example of docs/internals/partition-format.md.
@@ -34,6 +36,18 @@ TEST(PartitionOp, CommitOffsetHasTheDocumentedBytes) {
   EXPECT_EQ(op_hex(encode(PartitionOp(commit))),
             "01 00 02 00 01 00 00 00 67 02 00 00 00 00 00 00 00 2c 01 00 00 00 00 00 00 2a 01 00 00 00 00 00 00 00 00 00 00 00 00 00 00 "
             "00 00 00 00 00 00 00 00 02 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00 00");
+}
+
+// The worked example of docs/internals/transactions.md.
+TEST(PartitionOp, EndTransactionHasTheDocumentedBytes) {
+  ByteVector bytes = encode(PartitionOp(EndTransaction{{7, 1, 3}, true, Offset(9)}));
+  EXPECT_EQ(op_hex(bytes), "07 00 0d 00 07 00 00 00 00 00 00 00 01 00 03 00 00 00 00 00 00 00 01 09 00 00 00 00 00 00 00");
+  bytes.at(22) = std::byte{2};
+  EXPECT_FALSE(decode_op(bytes).has_value());
+  EXPECT_EQ(op_hex(encode(PartitionOp(BeginTransaction{{7, 1, 3}, "a"}))),
+            "07 00 0c 00 07 00 00 00 00 00 00 00 01 00 03 00 00 00 00 00 00 00 01 00 00 00 61");
+  EXPECT_FALSE(decode_op(encode(PartitionOp(BeginTransaction{{-1, 1, 3}}))).has_value());
+  EXPECT_FALSE(decode_op(encode(PartitionOp(BeginTransaction{{7, -1, 3}}))).has_value());
 }
 
 TEST(PartitionOp, RoundTripsEveryKind) {
@@ -55,12 +69,12 @@ TEST(PartitionOp, RefusesEveryTruncationAndAnExtraByte) {
 
 TEST(PartitionOp, RefusesANewerVersionNamingBoth) {
   ByteVector bytes = encode(kEveryOp.front());
-  store_le<std::uint16_t>(bytes.data(), 7);
+  store_le<std::uint16_t>(bytes.data(), 8);
   const auto refused = decode_op(bytes);
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
-  EXPECT_NE(refused.error().message().find("version 7"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 6"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("version 8"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 7"), std::string::npos);
 }
 
 // The worked example of docs/internals/partition-format.md.

@@ -79,12 +79,12 @@ TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
 
 // A member of the previous release must never receive a newer version. To raise one, see "Feature levels" in docs/internals/cluster.md.
 TEST(LevelAgreement, CoversEveryFormatVersion) {
-  EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kRowBlocks);
+  EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kTransactions);
   EXPECT_EQ(metadata::kFormatVersion, 8);  // version 8 needs level 3
   EXPECT_EQ(std::variant_size_v<metadata::Command>, 12U);
-  EXPECT_EQ(partition::kOpVersion, 6);
-  EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 9U);  // RegisterGroup goes only to added partitions, which need level 2
-  EXPECT_EQ(partition::kEnvelopeVersion, 3);                   // a patch needs level 3
+  EXPECT_EQ(partition::kOpVersion, 7);                          // version 7 needs level 5
+  EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 11U);  // RegisterGroup goes only to added partitions, which need level 2
+  EXPECT_EQ(partition::kEnvelopeVersion, 3);                    // a patch needs level 3
   EXPECT_EQ(log::kSegmentVersion, 2U);
   EXPECT_EQ(kReplicatedDirectoryFormat, 2U);
   EXPECT_EQ(bus::kProtocolVersion, 1);
