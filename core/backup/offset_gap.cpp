@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "core/backup/restore_fences.hpp"
 #include "core/client/answer.hpp"
 #include "core/node/node.hpp"
 
@@ -30,6 +31,23 @@ Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
   return {};
 }
 
+Result<void> fence_open_transactions(node::Node& node, GroupId group) {
+  using Fences = std::vector<partition::BeginTransaction>;
+  SLUICE_TRY(const Fences fences, client::Answer<Fences>::wait(kOffsetGapTimeout, [&](auto done) {
+               node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+                 done(view ? Result<Fences>(restore_fences(view->state->transactions())) : fail(view.error()));
+               });
+             }));
+  for (const partition::BeginTransaction& fence : fences) {
+    SLUICE_CHECK(client::Answer<Op>::wait(kOffsetGapTimeout, [&](auto done) {
+      node.propose(group, fence, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+        done(view ? Result<Op>(view->state->last_op()) : fail(view.error()));
+      });
+    }));
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void> skip_used_offsets(storage::Storage& storage, const Clock& clock, const std::string& data_dir) {
@@ -42,6 +60,7 @@ Result<void> skip_used_offsets(storage::Storage& storage, const Clock& clock, co
     if (partition.refused) {
       offline.push_back(fmt::format("{} (topic {})", partition.directory, metadata::to_string(partition.topic)));
     } else {
+      SLUICE_CHECK(fence_open_transactions(*node, partition.group));
       SLUICE_CHECK(append_offset_gap(*node, partition.group, now));
     }
   }

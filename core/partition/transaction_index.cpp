@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/partition/transaction_index.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -39,8 +40,11 @@ Result<void> TransactionIndex::check(entry::ProducerSequence batch) const {
 }
 
 void TransactionIndex::begin(const BeginTransaction& op, const entry::EntryHeader& entry) {
-  const Transaction* known = find(op.transaction.producer_id);
-  if (known != nullptr && known->ref.number >= op.transaction.number) return;
+  if (const auto found = by_producer_.find(op.transaction.producer_id); found != by_producer_.end()) {
+    TransactionRef& known = found->second.ref;
+    if (known.number == op.transaction.number) known.epoch = std::max(known.epoch, op.transaction.epoch);  // a restore fences this way
+    if (known.number >= op.transaction.number) return;
+  }
   // The coordinator ends a transaction before it begins the next, so one that is still open came from a late begin.
   replace({.ref = op.transaction, .transactional_id = op.transactional_id, .since = entry.base_timestamp}, false, entry.base_offset);
 }

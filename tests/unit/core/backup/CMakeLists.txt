@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_unit_tests(core/backup sluice::core_backup)
+sluice_unit_tests(core/backup sluice::core_backup sluice::core_client)
