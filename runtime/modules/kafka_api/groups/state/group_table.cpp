@@ -99,9 +99,9 @@ void GroupTable::commit(CommitCall call, GroupReply<GroupBatchStatus> reply) {
     for (CommitCall::Item& item : call.items) {
       result.items.push_back(admit_offset(at, caller.scope, item));
       if (result.items.back() != GroupError::kNone) continue;
-      store_offset(at, item.key, std::move(item.value));
+      const CommittedOffset& stored = store_offset(at, item.key, std::move(item.value));
       dirty_offsets_.emplace(at->first, item.key);
-      if (pending_ != nullptr) pending_->supersede(at->first, item.key);
+      if (pending_ != nullptr) pending_->supersede(at->first, item.key, stored);
     }
   }
   context_.outbox.add(std::move(reply), std::move(result));

@@ -11,8 +11,8 @@ class PendingOffsets {
  public:
   virtual ~PendingOffsets() = default;
   [[nodiscard]] virtual std::set<OffsetKey> pending_keys(const std::string& group) const = 0;
-  // Drops the pending offsets of this key, because a later commit wins over them.
-  virtual void supersede(const std::string& group, const OffsetKey& key) = 0;
+  // Drops the pending offsets of this key, because a later commit of `value` wins over them.
+  virtual void supersede(const std::string& group, const OffsetKey& key, const CommittedOffset& value) = 0;
 };
 
 // All groups with their offsets. Pure and not thread-safe.

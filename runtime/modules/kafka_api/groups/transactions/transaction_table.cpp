@@ -332,12 +332,14 @@ std::set<OffsetKey> TransactionTable::pending_keys(const std::string& group) con
   return keys;
 }
 
-void TransactionTable::supersede(const std::string& group, const OffsetKey& key) {
+void TransactionTable::supersede(const std::string& group, const OffsetKey& key, const CommittedOffset& value) {
   const auto ids = ids_by_group_.find(group);
   if (ids == ids_by_group_.end()) return;
   for (const std::string& id : ids->second) {
     StoredTransaction& stored = transactions_.at(id);
     if (!stored.offsets.at(group).contains(key)) continue;
+    // A decision without this offset must not be stored before the commit that replaced it.
+    decided_.records.push_back(offset_record(group, key, &value));
     bytes_ -= transaction_bytes(id, stored);
     stored.offsets.at(group).erase(key);
     bytes_ += transaction_bytes(id, stored);

@@ -80,7 +80,7 @@ class TransactionTable final : private PendingOffsets {
   };
 
   [[nodiscard]] std::set<OffsetKey> pending_keys(const std::string& group) const override;
-  void supersede(const std::string& group, const OffsetKey& key) override;
+  void supersede(const std::string& group, const OffsetKey& key, const CommittedOffset& value) override;
 
   void resume(Transactions::iterator at, Offset record);
   // Both make the next output confirm the leadership. The second also checks the caller's producer id and epoch.
