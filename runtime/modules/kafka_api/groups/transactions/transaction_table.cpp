@@ -134,11 +134,12 @@ void TransactionTable::init_producer(InitProducerCall call, GroupReply<InitProdu
     active_.at(id).waiters.push_back({.deadline = context_.now.monotonic + context_.limits.transaction_wait, .resume = std::move(again)});
     return;
   }
-  if (!is_repeated) {
+  // A delayed repeat must not undo a commit, or a transaction in progress.
+  if (!is_repeated || stored.state == TransactionState::kCompleteAbort) {
     // An administrator who fences a producer must not lock its key out.
     StreamScope scope = stored.producer.id < 0 ? std::move(call.caller.scope) : stored.scope;
     store(at, {.cluster_id = cluster_id_,
-               .producer = next_producer(stored),
+               .producer = is_repeated ? stored.producer : next_producer(stored),
                .previous = running,
                .scope = std::move(scope),
                .timeout = call.timeout,
@@ -308,7 +309,7 @@ std::vector<std::string> TransactionTable::advance(GroupTime now) {
   }
   for (const std::string& id : expired) {
     const auto at = transactions_.find(id);
-    at->second.previous = {};
+    at->second.previous = at->second.producer;  // it may ask for the new epoch, as in Kafka 4
     decide(at, /*commits=*/false, /*fences=*/true);
   }
   return expired;
@@ -337,14 +338,14 @@ std::set<OffsetKey> TransactionTable::pending_keys(const std::string& group) con
   return keys;
 }
 
-void TransactionTable::supersede(const std::string& group, const OffsetKey& key, const CommittedOffset& value) {
+void TransactionTable::supersede(const std::string& group, const OffsetKey& key, const CommittedOffset* value) {
   const auto ids = ids_by_group_.find(group);
   if (ids == ids_by_group_.end()) return;
   for (const std::string& id : ids->second) {
     StoredTransaction& stored = transactions_.at(id);
     if (!stored.offsets.at(group).contains(key)) continue;
     // A decision without this offset must not be stored before the commit that replaced it.
-    decided_.records.push_back(offset_record(group, key, &value));
+    decided_.records.push_back(offset_record(group, key, value));
     bytes_ -= transaction_bytes(id, stored);
     stored.offsets.at(group).erase(key);
     bytes_ += transaction_bytes(id, stored);
