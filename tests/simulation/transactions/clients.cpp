@@ -5,7 +5,6 @@
 
 #include "core/client/read_result.hpp"
 #include "core/entry/batch.hpp"
-#include "core/log/errc.hpp"
 #include "core/partition/errc.hpp"
 
 namespace sluice::sim::transactions {
@@ -30,10 +29,6 @@ std::size_t add_record(Cluster cluster, History::Serial serial, entry::BatchBuil
   record.payload = as_bytes(payload);
   batch.add(record).value();
   return number;
-}
-
-bool is_shutdown(const Error& error) {
-  return error.is(node::Errc::kStopped) || error.is(log::Errc::kStopped);
 }
 
 }  // namespace
@@ -111,7 +106,7 @@ void Producer::continue_transaction() {
   const auto batch = std::make_shared<const Batch>(make_batch(partition));
   if (std::exchange(is_added_.at(partition), true)) return produce(batch);
   const kafka_api::OffsetKey key{{"s", "t"}, narrow<std::int32_t>(partition)};
-  ask(&TransactionTable::extend, {caller(), {{key, {GroupId(partition)}}}}, [this, batch](const auto&) { produce(batch); });
+  ask(&TransactionTable::extend, {caller(), {{key, ref_of(partition)}}}, [this, batch](const auto&) { produce(batch); });
 }
 
 Producer::Batch Producer::make_batch(std::size_t partition) {
@@ -133,7 +128,7 @@ Producer::Produced Producer::classify(const Batch& batch, const Result<node::Pro
     return Produced::kStored;
   }
   const Error& error = outcome.error();
-  if (error.is(node::Errc::kBusy) || is_shutdown(error)) return Produced::kUnknown;
+  if (error.is(node::Errc::kBusy) || !cluster_.machines.at(batch.partition).is_up()) return Produced::kUnknown;
   if (error.is(partition::Errc::kFenced)) scene_.count("fenced batches");
   return error.is(partition::Errc::kFenced) || batch.cluster != scene_.cluster ? Produced::kFenced : Produced::kRefused;
 }
@@ -203,27 +198,28 @@ void Reader::read() {
   Scene& scene = cluster_.scene;
   if (is_stopped_) return;
   PartitionMachine& machine = cluster_.machines.at(partition_);
-  if (machine.host() == nullptr) return scene.after(Ms(100), [this] { read(); });
+  if (!machine.is_up()) return scene.after(Ms(100), [this] { read(); });
   const partition::PartitionState& state = *machine.state();
   position_ = std::max(position_, state.floor_offset());
   if (position_ == state.stable_offset() && position_ < state.next_offset()) scene.count("reads that wait for an open transaction");
   if (position_ < state.prefix().end) scene.count("reads of a compacted prefix");
   if (!state.transactions().aborted().blocks_in({position_, position_.next()}).empty()) scene.count("reads that need an aborted block");
   const node::ReadRequest request{.from = position_, .bytes_max = 1 + scene.random.below(6000), .wait_max = std::chrono::hours(1)};
-  machine.host()->read(request, [this](Result<node::ReadOutcome> outcome) {
-    if (is_stopped_) return;
-    on_read(std::move(outcome));
-    cluster_.scene.after(cluster_.scene.up_to(pause_.count()), [this] { read(); });
+  // The next read follows when the completion is destroyed, because a process that dies during a read never calls it.
+  const auto read_again = [this](void*) { cluster_.scene.after(cluster_.scene.up_to(pause_.count()), [this] { read(); }); };
+  machine.host()->read(request, [this, guard = std::shared_ptr<void>(nullptr, read_again)](Result<node::ReadOutcome> outcome) {
+    if (!is_stopped_) on_read(std::move(outcome));
   });
 }
 
 void Reader::on_read(Result<node::ReadOutcome> outcome) {
   Scene& scene = cluster_.scene;
   const PartitionMachine& machine = cluster_.machines.at(partition_);
+  if (!machine.is_up()) return;
   const auto result = outcome ? client::to_read_result({.from = position_}, *std::move(outcome), decoder_) : fail(outcome.error());
   if (!result) {
     const bool is_trimmed = result.error().is(node::Errc::kOutOfRange) && position_ < machine.state()->floor_offset();
-    if (!is_trimmed && !is_shutdown(result.error())) scene.violate(Violation::Kind::kUnexpected, result.error().to_string());
+    if (!is_trimmed) scene.violate(Violation::Kind::kUnexpected, result.error().to_string());
     return;
   }
   // A power loss may take an unsynced trim or plain record.

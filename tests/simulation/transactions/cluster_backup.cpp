@@ -26,16 +26,16 @@ Result<void> require_committed(const log::LogHead& head, const backup::Committed
 
 backup::CommittedEntry ClusterBackup::mark(std::size_t partition) {
   const PartitionMachine& machine = cluster_.machines.at(partition);
-  cluster_.scene.pass(cluster_.scene.up_to(150));
-  while (machine.state() == nullptr && !cluster_.scene.violation) cluster_.scene.pass(Ms(50));
+  cluster_.scene.pass(cluster_.scene.up_to(250));
+  while (!machine.is_up() && !cluster_.scene.violation) cluster_.scene.pass(Ms(50));
   (void)backup::remove_flat_directory(disk_.process(), source_of(partition));
   disk_.copy_tree(machine.disk(), PartitionMachine::kDirectory, source_of(partition));
-  if (machine.state() == nullptr) return {};
+  if (!machine.is_up()) return {};
   return {machine.state()->last_op(), machine.state()->last_identity()};
 }
 
 void ClusterBackup::mark_decisions() {
-  cluster_.scene.pass(cluster_.scene.up_to(150));
+  cluster_.scene.pass(cluster_.scene.up_to(250));
   decisions_ = cluster_.coordinators.log();
 }
 

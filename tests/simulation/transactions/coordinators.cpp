@@ -81,7 +81,8 @@ void CoordinatorTerm::append(std::size_t from) {
       const kafka_api::GroupRecord& record = records[from++];
       log_.records.emplace(std::exchange(log_.end, log_.end.next()), record);
       const bool may_split = !record.joins_next || scene_.breaks(BrokenRule::kOffsetsJoinTheDecision);
-      if (may_split && from < records.size() && scene_.fault("outputs split into batches", 50)) return append(from);
+      if (!may_split || from == records.size() || !scene_.fault("outputs split into batches", 50)) continue;
+      return scene_.fault("outputs that are stored in part", 8) ? resign() : append(from);
     }
     if (scene_.fault("appends with an unknown outcome", 1)) return resign();
     // The acknowledgement may arrive after the next term has begun.
@@ -100,7 +101,7 @@ void CoordinatorTerm::on_appended() {
 
 void CoordinatorTerm::send(const kafka_api::TransactionStep& step) {
   const auto serve = [this, step](const Scene::Reply<bool>& reply) {
-    PartitionMachine& machine = machines_.at(step.partition.group.value());
+    PartitionMachine& machine = machines_.at(step.partition.group.value() - 1);
     if (machine.host() == nullptr || cluster_ != scene_.cluster) return reply(false);
     const partition::TransactionRef& ref = *partition::transaction_of(step.op);
     const auto* known = machine.state()->transactions().find(ref.producer_id);
@@ -132,7 +133,7 @@ void CoordinatorTerm::find_open(std::size_t partition) {
   };
   scene_.call<Open>(serve, [this, partition](std::optional<Open> open) {
     if (!open || !*open) return after(scene_.up_to(300), [this, partition] { find_open(partition); });
-    after(scene_.up_to(200), [this, partition, refs = **std::move(open)] { table()->sweep({GroupId(partition)}, refs); });
+    after(scene_.up_to(200), [this, partition, refs = **std::move(open)] { table()->sweep(ref_of(partition), refs); });
   });
 }
 

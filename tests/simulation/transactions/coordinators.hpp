@@ -6,6 +6,11 @@
 
 namespace sluice::sim::transactions {
 
+// Group 0 is the catalog's.
+[[nodiscard]] inline client::PartitionRef ref_of(std::size_t partition) {
+  return {GroupId(partition + 1)};
+}
+
 // A model of the coordinator's replicated and compacted partition. Only the newest term can append to it.
 struct CoordinatorLog {
   std::map<Offset, kafka_api::GroupRecord> records{};

@@ -30,20 +30,21 @@ log::LogOptions PartitionMachine::log_at(std::string directory) {
 
 node::PartitionHost* PartitionMachine::host() {
   if (host_ && !std::exchange(is_disk_running_, true)) after(scene_.up_to(5), [this] { run_disk(); });
-  return host_.get();
+  return is_up() ? host_.get() : nullptr;
 }
 
 const partition::PartitionState* PartitionMachine::state() const {
-  return host_ ? host_->inspect().value().state : nullptr;
+  if (!is_up()) return nullptr;
+  const Result<node::PartitionView> view = host_->inspect();
+  SLUICE_ASSERT(view.has_value(), "{}", view.error().to_string());
+  return view->state;
 }
 
 void PartitionMachine::run_disk() {
   is_disk_running_ = false;
-  for (std::uint64_t left = 1 + scene_.random.below(6); left > 0; --left) {
-    if (!queue_.run_one()) return;
-    if (disk_.crashed()) return go_down();
-  }
-  (void)host();
+  for (std::uint64_t left = 1 + scene_.random.below(6); left > 0 && is_up() && queue_.run_one();) --left;
+  if (!is_up()) return go_down();
+  if (queue_.waiting() != 0) (void)host();
 }
 
 void PartitionMachine::after(std::chrono::nanoseconds delay, Scene::Task task) {
@@ -53,7 +54,9 @@ void PartitionMachine::after(std::chrono::nanoseconds delay, Scene::Task task) {
 }
 
 void PartitionMachine::start() {
-  const auto report = [this](const Error& error) { scene_.violate(Violation::Kind::kUnexpected, error.to_string()); };
+  const auto report = [this](const Error& error) {
+    if (!disk_.crashed()) scene_.violate(Violation::Kind::kUnexpected, error.to_string());
+  };
   log::LogOptions log = log_at(kDirectory);
   log.after = [this](std::chrono::nanoseconds delay, Scene::Task task) {
     after(delay, [this, task = std::move(task)]() mutable {
@@ -63,7 +66,9 @@ void PartitionMachine::start() {
   };
   auto opened = node::open_partition(disk_.process(), queue_, log);
   if (!opened) return report(opened.error());
-  state_log_ = node::StateLog::open(disk_.process(), "/data").value();
+  auto state_log = node::StateLog::open(disk_.process(), "/data");
+  if (!state_log) return report(state_log.error());
+  state_log_ = *std::move(state_log);
   states_.emplace(*state_log_, queue_, log.after);
   node::PartitionHost::Options options{.name = "s/t/0",
                                        .topic = topic_,
@@ -106,9 +111,9 @@ void PartitionMachine::go_down() {
 }
 
 void PartitionMachine::trim() {
-  if (!host_) return;
+  if (!is_up()) return;
   const Offset end = state()->records_end();
-  const Offset floor = end - std::min(scene_.random.below(40), end - state()->floor_offset());
+  const Offset floor = end - std::min(scene_.random.below(scene_.chance(40) ? 2 : 40), end - state()->floor_offset());
   if (floor > state()->stable_offset()) scene_.count("trims into an open transaction");
   host()->propose(partition::Trim{floor}, [](const Result<node::PartitionView>&) {});
 }
@@ -123,9 +128,7 @@ void PartitionMachine::restore(const SimStorage& backup, const std::string& dire
   const auto expect_stored = [this](const auto& stored) {
     if (!stored) scene_.violate(Violation::Kind::kUnexpected, stored.error().to_string());
   };
-  if (!scene_.breaks(BrokenRule::kRestoreFencesOpenTransactions)) {
-    for (const partition::BeginTransaction& fence : backup::restore_fences(state()->transactions())) host_->propose(fence, expect_stored);
-  }
+  for (const partition::BeginTransaction& fence : backup::restore_fences(state()->transactions())) host_->propose(fence, expect_stored);
   host_->append({entry::EntryDraft::gap(Offset(scene_.clock.wall().value()))}, expect_stored);
   queue_.run_until_idle();
 }

@@ -20,7 +20,8 @@ class PartitionMachine {
   PartitionMachine(const PartitionMachine&) = delete;
   PartitionMachine& operator=(const PartitionMachine&) = delete;
 
-  // Returns null while the machine is down. The disk starts on whatever the caller asks of the host.
+  [[nodiscard]] bool is_up() const { return host_ && !disk_.crashed(); }
+  // Both return null while the machine is down. The disk starts on whatever the caller asks of the host.
   [[nodiscard]] node::PartitionHost* host();
   [[nodiscard]] const partition::PartitionState* state() const;
   [[nodiscard]] const SimStorage& disk() const { return disk_; }

@@ -29,7 +29,6 @@ enum class BrokenRule : std::uint8_t {
   kOffsetsJoinTheDecision,
   kBackupAbortsLaterCommits,
   kBackupCutsDecisionsBeforeRecords,
-  kRestoreFencesOpenTransactions,
   kCoordinatorSweeps,
 };
 

@@ -60,8 +60,8 @@ class World {
     if (!scene_.has_faults) return;
     const std::size_t partition = scene_.random.below(kPartitions);
     if (scene_.chance(30)) write_plain_record(cluster_, partition);
-    if (scene_.chance(10)) fetched_from_ = &coordinators_.newest();
-    if (scene_.chance(30)) fetch_offsets(cluster_, *fetched_from_);
+    if (scene_.chance(4)) fetched_from_ = &coordinators_.newest();
+    if (scene_.chance(30)) fetch_offsets(cluster_, scene_.chance(50) ? *fetched_from_ : coordinators_.newest());
     if (scene_.chance(3)) machines_.at(partition).crash();
     if (scene_.fault("trims", 1)) machines_.at(partition).trim();
     if (scene_.fault("deposed coordinators", 3)) coordinators_.elect();

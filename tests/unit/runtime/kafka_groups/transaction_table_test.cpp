@@ -6,12 +6,13 @@
 
 #include "tests/unit/runtime/kafka_groups/group_bench.hpp"
 
-namespace sluice::kafka_api {
+namespace sluice::kafka_api::transaction_tests {
 namespace {
+
+using enum GroupError;
 
 class TransactionTableTest : public ::testing::Test {
  protected:
-  using enum GroupError;
   static constexpr U128 kCluster{1, 0};
 
   void SetUp() override { load(); }
@@ -53,7 +54,7 @@ class TransactionTableTest : public ::testing::Test {
   // Starts a new producer, or gives the running one a new epoch.
   void restart(bool is_running = false) { caller.producer = init(is_running ? caller : TransactionCaller{"id", caller.scope}).producer; }
   GroupError add_partition(std::int32_t index = 0) {
-    return run(&TransactionTable::extend, {caller, {{orders(index), {GroupId(index)}}}}).error;
+    return run(&TransactionTable::extend, {caller, {{orders(index), {GroupId(index + 1)}}}}).error;
   }
   GroupError add_group() { return run(&TransactionTable::extend, {.caller = caller, .group = "g"}).error; }
   static CommitCall commit_of(std::int64_t offset) { return {.from = {.caller = {"g"}}, .items = {{orders(), {.offset = offset}}}}; }
@@ -290,4 +291,4 @@ TEST_F(TransactionTableTest, LoadsManyIds) {
 }
 
 }  // namespace
-}  // namespace sluice::kafka_api
+}  // namespace sluice::kafka_api::transaction_tests
