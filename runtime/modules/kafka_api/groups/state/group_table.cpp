@@ -99,9 +99,9 @@ void GroupTable::commit(CommitCall call, GroupReply<GroupBatchStatus> reply) {
     for (CommitCall::Item& item : call.items) {
       result.items.push_back(admit_offset(at, caller.scope, item));
       if (result.items.back() != GroupError::kNone) continue;
-      store_offset(at, item.key, std::move(item.value));
+      const CommittedOffset& stored = store_offset(at, item.key, std::move(item.value));
       dirty_offsets_.emplace(at->first, item.key);
-      if (pending_ != nullptr) pending_->supersede(at->first, item.key);
+      if (pending_ != nullptr) pending_->supersede(at->first, item.key, &stored);
     }
   }
   context_.outbox.add(std::move(reply), std::move(result));
@@ -162,7 +162,7 @@ void GroupTable::delete_group(const GroupCaller& caller, GroupReply<GroupStatus>
   if (error == GroupError::kNone && !at->second.group.membership().members.empty()) error = GroupError::kNonEmptyGroup;
   if (error == GroupError::kNone) erase_group(at);
   if (error == GroupError::kNone && pending_ != nullptr) {
-    for (const OffsetKey& key : pending_->pending_keys(caller.group)) pending_->supersede(caller.group, key);
+    for (const OffsetKey& key : pending_->pending_keys(caller.group)) pending_->supersede(caller.group, key, nullptr);
   }
   context_.outbox.add(std::move(reply), GroupStatus{error});
 }
@@ -182,7 +182,7 @@ void GroupTable::delete_offsets(const DeleteOffsetsCall& call, GroupReply<GroupB
     result.items.push_back(in_use.contains(key.topic) ? GroupError::kGroupSubscribedToTopic : GroupError::kNone);
     if (result.items.back() != GroupError::kNone) continue;
     erase_offset(at, key);
-    if (pending_ != nullptr) pending_->supersede(at->first, key);
+    if (pending_ != nullptr) pending_->supersede(at->first, key, nullptr);
   }
   context_.outbox.add(std::move(reply), std::move(result));
 }

@@ -136,10 +136,12 @@ void TransactionTable::init_producer(InitProducerCall call, GroupReply<InitProdu
   }
   // A delayed repeat must not undo a commit, or a transaction in progress.
   if (!is_repeated || stored.state == TransactionState::kCompleteAbort) {
+    // An administrator who fences a producer must not lock its key out.
+    StreamScope scope = stored.producer.id < 0 ? std::move(call.caller.scope) : stored.scope;
     store(at, {.cluster_id = cluster_id_,
                .producer = is_repeated ? stored.producer : next_producer(stored),
                .previous = running,
-               .scope = std::move(call.caller.scope),
+               .scope = std::move(scope),
                .timeout = call.timeout,
                .number = stored.number});
   }
@@ -314,7 +316,10 @@ std::vector<std::string> TransactionTable::advance(GroupTime now) {
 }
 
 void TransactionTable::expire_ids(TimestampUs now) {
-  const TimestampUs idle_since = now - std::chrono::microseconds(context_.limits.transactional_id_retention).count();
+  // Flink takes a new id for each subtask and checkpoint, which can fill the table within a week.
+  const bool is_crowded = bytes_ > context_.limits.all_transactions_bytes / 4 * 3;
+  const std::chrono::microseconds retention = context_.limits.transactional_id_retention / (is_crowded ? 7 : 1);
+  const TimestampUs idle_since = now - retention.count();
   std::erase_if(transactions_, [&](const auto& item) {
     if (item.second.updated_at > idle_since || active_.contains(item.first)) return false;
     bytes_ -= transaction_bytes(item.first, item.second);
@@ -333,12 +338,14 @@ std::set<OffsetKey> TransactionTable::pending_keys(const std::string& group) con
   return keys;
 }
 
-void TransactionTable::supersede(const std::string& group, const OffsetKey& key) {
+void TransactionTable::supersede(const std::string& group, const OffsetKey& key, const CommittedOffset* value) {
   const auto ids = ids_by_group_.find(group);
   if (ids == ids_by_group_.end()) return;
   for (const std::string& id : ids->second) {
     StoredTransaction& stored = transactions_.at(id);
     if (!stored.offsets.at(group).contains(key)) continue;
+    // A decision without this offset must not be stored before the commit that replaced it.
+    decided_.records.push_back(offset_record(group, key, value));
     bytes_ -= transaction_bytes(id, stored);
     stored.offsets.at(group).erase(key);
     bytes_ += transaction_bytes(id, stored);
