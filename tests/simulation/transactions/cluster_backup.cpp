@@ -41,8 +41,10 @@ void ClusterBackup::mark_decisions() {
 
 Result<void> ClusterBackup::take() {
   std::vector<backup::LogCopier> copiers;
+  std::array<std::uint64_t, kPartitions> losses_before{};
   for (std::size_t partition = 0; partition < kPartitions; ++partition) {
     const backup::CommittedEntry positions = mark(partition);
+    losses_before.at(partition) = cluster_.machines.at(partition).power_losses();
     backup::LogCopier& copier = copiers.emplace_back(disk_.process(), PartitionMachine::log_at(source_of(partition)), backup_of(partition));
     SLUICE_CHECK(copier.start());
     SLUICE_CHECK(copier.advance({.op = positions.op}));
@@ -50,7 +52,13 @@ Result<void> ClusterBackup::take() {
   }
   mark_decisions();
   std::array<backup::CommittedEntry, kPartitions> records;
-  for (std::size_t partition = 0; partition < kPartitions; ++partition) records.at(partition) = mark(partition);
+  for (std::size_t partition = 0; partition < kPartitions; ++partition) {
+    records.at(partition) = mark(partition);
+    // A real backup would have ended with its member. Here the log may have lost entries that are copied already.
+    const PartitionMachine& machine = cluster_.machines.at(partition);
+    if (!machine.syncs_everything() && machine.power_losses() != losses_before.at(partition))
+      return fail(sluice::Errc::kNotFound, "the power failed during the backup");
+  }
   if (cluster_.scene.breaks(BrokenRule::kBackupCutsDecisionsBeforeRecords)) mark_decisions();
   for (std::size_t partition = 0; partition < kPartitions; ++partition)
     SLUICE_CHECK(copy_records(copiers.at(partition), records.at(partition)));

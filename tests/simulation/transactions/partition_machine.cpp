@@ -102,6 +102,7 @@ void PartitionMachine::go_down() {
   stop();
   if (scene_.chance(60)) {
     scene_.count("power losses");
+    ++power_losses_;
     disk_.power_loss(scene_.chance(50) ? PowerLoss::kNothing : PowerLoss::kRandom, scene_.random.next());
   } else {
     scene_.count("process kills");

@@ -26,6 +26,7 @@ class PartitionMachine {
   [[nodiscard]] const partition::PartitionState* state() const;
   [[nodiscard]] const SimStorage& disk() const { return disk_; }
   [[nodiscard]] bool syncs_everything() const { return topic_.enforce_fsync; }
+  [[nodiscard]] std::uint64_t power_losses() const { return power_losses_; }
   [[nodiscard]] static log::LogOptions log_at(std::string directory);
 
   // Kills the process or cuts the power, now or in the middle of one of the next disk operations.
@@ -53,6 +54,7 @@ class PartitionMachine {
   std::optional<node::StateWriter> states_;
   std::unique_ptr<node::PartitionHost> host_;
   std::uint64_t stops_ = 0;
+  std::uint64_t power_losses_ = 0;
   bool is_disk_running_ = false;
 };
 

@@ -90,8 +90,9 @@ class Scene {
     }
     after(up_to(20), [this, serve = std::move(serve), done = std::move(done)] {
       serve([this, done, served_by = cluster](T result) {
-        after(up_to(20),
-              [this, done, served_by, result = std::move(result)] { done(served_by == cluster ? std::optional<T>(std::in_place, result) : std::nullopt); });
+        after(up_to(20), [this, done, served_by, result = std::move(result)] {
+          done(served_by == cluster ? std::optional<T>(std::in_place, result) : std::nullopt);
+        });
       });
     });
   }
