@@ -33,9 +33,4 @@ bool set_fixed(auto value, Cell& cell) {
   return true;
 }
 
-inline bool set_microseconds(std::int64_t us, const Column& column, Cell& cell) {
-  if (column.scale == 3) return us % 1000 == 0 && set_fixed(us / 1000, cell);
-  return column.scale == 6 && set_fixed(us, cell);
-}
-
 }  // namespace sluice::parquet

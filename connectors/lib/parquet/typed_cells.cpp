@@ -30,6 +30,11 @@ bool set_decimal(const blocks::Numeric& number, const Column& column, Cell& cell
   return value < decimal_power(column.precision) && set_fixed(number.sign == blocks::Numeric::Sign::kMinus ? -value : value, cell);
 }
 
+bool set_microseconds(std::int64_t us, const Column& column, Cell& cell) {
+  if (column.scale == 3) return us % 1000 == 0 && set_fixed(us / 1000, cell);
+  return column.scale == 6 && set_fixed(us, cell);
+}
+
 }  // namespace
 
 bool convert_typed_cell(blocks::Encoding encoding, std::string_view bytes, const Column& column, Cell& cell) {
