@@ -28,7 +28,7 @@ backup::CommittedEntry ClusterBackup::mark(std::size_t partition) {
   const PartitionMachine& machine = cluster_.machines.at(partition);
   cluster_.scene.pass(cluster_.scene.up_to(250));
   while (!machine.is_up() && !cluster_.scene.violation) cluster_.scene.pass(Ms(50));
-  (void)backup::remove_flat_directory(disk_.process(), source_of(partition));
+  if (disk_.process().list(source_of(partition))) backup::remove_flat_directory(disk_.process(), source_of(partition)).value();
   disk_.copy_tree(machine.disk(), PartitionMachine::kDirectory, source_of(partition));
   if (!machine.is_up()) return {};
   return {machine.state()->last_op(), machine.state()->last_identity()};
