@@ -75,7 +75,9 @@ class Forwarding(unittest.TestCase):
             self.assertEqual(status, 400)
             self.assertIn("definitions.allowed_", body["message"])
         self.assertRegex(self.ask(f"PUT {ONE}/config", {"connector.class": "com.example.Absent"})[1]["message"], "(?s)Failed to find.*Sluice cannot run")
-        self.assertIn("the worker's response", self.ask(f"PUT {ONE}/config", {"connector.class": "IcebergSinkConnector"})[1]["message"])
+        iceberg = {"connector.class": "IcebergSinkConnector", "topics": "t", "iceberg.tables": "db.t", "iceberg.catalog.type": "hive",
+                   "iceberg.catalog.s3.access-key-id": "id", "iceberg.catalog.s3.secret-access-key": "key"}
+        self.assertIn("the worker's response", self.ask(f"PUT {ONE}/config", iceberg)[1]["message"])
         self.assertEqual(self.worker.request("GET", "/connectors"), (200, []))
 
     def check_creation(self):
