@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the route tables of docs/reference/http.md from the OpenAPI files. With --check, fails if they are out of date instead."""
+"""Writes the route table of docs/reference/http.md from the OpenAPI files. With --check, fails if it is out of date instead."""
 import json
 import re
 import sys
@@ -24,21 +24,21 @@ def merge(into: Json, part: Json) -> None:
             into[name] = value
 
 
-def tables() -> str:
+def table() -> str:
     document: Json = {}
     for part in sorted(ROOT.glob("runtime/api/http/openapi/*.json")):
         merge(document, json.loads(part.read_text(encoding="utf-8")))
     rows: dict[str, list[str]] = defaultdict(list, {tag: [] for tag in FIRST_TAGS})
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
-            rows[operation["tags"][0]].append(f"| `{method.upper()} {path}` | {operation['summary']} |\n")
-    header = "| Route | Purpose |\n|---|---|\n"
-    return "".join(f"\n### Routes: {tag}\n\n{header}{''.join(lines)}" for tag, lines in rows.items() if lines) + "\n"
+            rows[operation["tags"][0]].append(f"`{method.upper()} {path}`")
+    lines = "".join(f"| {tag.capitalize()} | {', '.join(routes)} |\n" for tag, routes in rows.items() if routes)
+    return f"\n| Subject | Routes |\n|---|---|\n{lines}\n"
 
 
 def main() -> int:
     text = PAGE.read_text(encoding="utf-8")
-    updated, found = SECTION.subn(lambda _: tables(), text)
+    updated, found = SECTION.subn(lambda _: table(), text)
     if not found:
         sys.exit(f"{PAGE} lacks the comments 'begin routes' and 'end routes'")
     if sys.argv[1:] != ["--check"]:

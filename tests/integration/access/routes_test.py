@@ -62,7 +62,7 @@ class Routes(ClusterTest):
 
     def check_reference(self, routes):
         page = (SOURCE / "docs/reference/http.md").read_text()
-        self.assertEqual([route for route in routes if f"\n| `{route}` |" not in page], [], "run scripts/update-docs")
+        self.assertEqual([route for route in routes if f"`{route}`" not in page.partition("<!-- begin routes -->")[2]], [], "run scripts/update-docs")
         documented = {route: int(number) << {"K": 10, "M": 20}[unit] for number, unit, cell in re.findall(r"\n\| (\d+) ([KM])iB \| (.*)", page)
                       for route in re.findall("`(.+?)`", cell)}
         limits = {route: limit for route, operation in routes.items() if (limit := operation.get("x-body-bytes-max", 64 << 10)) != 64 << 10}
