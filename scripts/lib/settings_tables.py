@@ -3,6 +3,7 @@
 
 The keys that docs/reference/connector-settings.md describes are only named, unless the connector has another type, default or range.
 So are the keys that a related connector's page describes in the same words, the parts of `url`, and the advanced keys.
+The keys in UNLISTED are left to `sluice plugin inspect`.
 """
 import argparse
 import json
@@ -34,8 +35,8 @@ RELATED = {
 ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "cursor_columns"}
 # These only repeat a part of the `url` that replaces them.
 URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
-ADVANCED = {
-    # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition.
+# Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition. A page does not name them.
+UNLISTED = {
     "accept_unlogged_risk", "acknowledge_gaps_before", "allow_approximation", "connect_schemas", "create_scope", "csv.infer_types", "csv.survey",
     "default_id", "defer_tables", "detect_format", "existing_files", "export", "export_codec", "export_columns", "export_compression", "export_file",
     "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types", "keep_existing_rows", "keep_types",
@@ -43,6 +44,8 @@ ADVANCED = {
     "native_types", "nested_payload", "new_url_starts_over", "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows",
     "payload_only", "plan_file", "query_name", "raw_bson", "row_format", "row_views", "sink_schemas", "skip_foreign_schemas", "snapshot_as_reload",
     "split_events", "staged", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers", "views",
+}
+ADVANCED = {
     # Sizes, intervals and names of Sluice's own tables, whose defaults suit most jobs.
     "ack_wait", "checkpoint_collection", "checkpoint_index", "checkpoint_table", "conflict_retries", "connect_timeout", "flush_bytes",
     "idle_interval", "insert_interval", "insert_rows", "max_connections", "max_decompressed_body", "max_files", "max_objects", "max_open_objects",
@@ -52,18 +55,47 @@ ADVANCED = {
     "activate_version", "addressing", "allow_separators", "auth_source", "catalog_flag", "check_foreign_keys", "max_failed_runs",
     "paging.end_statuses", "parquet.skip_tombstones", "records_optional", "replace_nul", "sasl.extensions", "sasl.token_ca_file", "sasl.token_proxy",
     "skip_tombstones", "stray_output", "tombstone_text", "truncate_decimals", "truncate_times", "wait_for_transactions", "zero_dates_as_null",
+    # Keys that a job derives, or that a guide introduces with the task that needs them.
+    "apply_truncates", "drop_columns", "follow_migrations", "ignore_unknown_fields", "record_envelope", "snapshot_rows_per_second", "tombstones",
+    "truncate_events", "whole_transactions",
+    # Limits and timeouts that matter only for a slow server or unusually large input.
+    "audit_interval", "buffer_size", "idle_timeout", "max_bytes", "max_line_bytes", "max_message_bytes", "max_records", "queue_bytes", "timeout",
 }
-DEBEZIUM = ["debezium.*_list", "debezium.signal_*", "debezium.heartbeat_*", "debezium.publi*", "debezium.stream", "debezium.drop_in",
-            "debezium.replace_null_with_default", "debezium.snapshot_always", "debezium.schema_name_adjustment_mode", "debezium.[bhi]*_handling_mode"]
-# Patterns of the keys that are advanced in one connector. Most reproduce a property of a Kafka Connect connector.
+CSV = ["csv.date_order", "csv.decimal_separator", "csv.escape", "csv.header_line", "csv.keep_bad_rows", "csv.null_values", "csv.quoting"]
+# Patterns of the keys that are advanced in one connector. Many reproduce a property of a Kafka Connect connector.
 ADVANCED_IN = {
-    "file_source": ["ignore_older", "include_metadata", "split_by_folder"],
-    "mongodb_sink": ["bson.*", "date_fields", "topic_collections"],
-    "mongodb_source": ["debezium.*", "heartbeat_interval", "topic_prefix"],
-    "mysql_cdc_source": [*DEBEZIUM, "global_read_lock"],
-    "postgres_cdc_source": DEBEZIUM,
-    "s3_sink": ["avro_codec", "envelope", "object_template", "offset_digits", "rotate_interval", "schema_changes", "separator", "time_field",
+    "airbyte_source": ["directory", "ignore_deletes", "records"],
+    "clickhouse_sink": ["compression", "payload_column", "settings", "token"],
+    "delta_sink": ["tls.ca_file"],
+    "elasticsearch_sink": ["compression", "failover_urls", "payload_field", "pipeline", "token"],
+    "file_sink": ["csv.escape_formulas", "csv.header", "flush_interval"],
+    "file_source": [*CSV, "compression", "encoding", "ignore_older", "include_metadata", "long_line", "multiline.continue_pattern",
+                    "multiline.max_lines", "multiline.timeout", "partial_line_wait", "rotated_wait", "split_by_folder"],
+    "http_sink": ["compression", "idempotent", "items.*", "max_in_flight", "response.*", "retry_statuses"],
+    "http_source": ["parameters_in"],
+    "iceberg_sink": ["tls.*"],
+    "influxdb_sink": ["compression", "payload_field", "precision", "retention_policy"],
+    "influxdb_source": ["retention_policy"],
+    "kafka_sink": ["secret_properties"],
+    "kafka_source": ["on_out_of_range", "partitioning", "secret_properties", "start_time"],
+    "meilisearch_sink": ["payload_field"],
+    "mongodb_sink": ["bson.*", "date_fields", "payload_field", "topic_collections"],
+    "mongodb_source": ["debezium.*", "heartbeat_interval", "password", "pre_image", "snapshot_only", "topic_prefix", "username"],
+    "mqtt_source": ["client_id", "format", "session_expiry"],
+    "mysql_cdc_source": ["cascades", "debezium.*", "global_read_lock", "query", "start_position"],
+    "mysql_sink": ["payload_column"],
+    "nats_source": ["consumer", "format"],
+    "postgres_cdc_source": ["debezium.*", "jobs", "publication", "query"],
+    "postgres_sink": ["jobs", "payload_column"],
+    "redis_sink": ["database"],
+    "redis_source": ["consumer", "database", "format", "group"],
+    "s3_sink": ["acl", "avro_codec", "csv.escape_formulas", "csv.header", "envelope", "object_records", "object_template", "offset_digits",
+                "parquet.codec", "path_time", "rotate_interval", "schema_changes", "separator", "state_prefix", "storage_class", "time_field",
                 "time_step", "timezone"],
+    "s3_source": [*CSV, "encoding", "start_time"],
+    "singer_source": ["directory", "ignore_deletes", "records"],
+    "syslog_source": ["fallback_encoding", "tls.key_password"],
+    "webhook_source": ["encoding", "signature.algorithm", "tls.key_password"],
 }
 
 Json = dict[str, Any]
@@ -97,7 +129,7 @@ def allowed(field: Json) -> str:
     for prefix in "", "x-sluice-":
         if f"{prefix}minimum" in field:
             return f"{field[f'{prefix}minimum']} … {field[f'{prefix}maximum']}"
-    return "not empty" if any(field.get(limit) for limit in ("minLength", "minItems", "minProperties")) else ""
+    return ""
 
 
 def dotted(settings: Json, prefix: str = "") -> Iterator[tuple[str, object]]:
@@ -181,7 +213,7 @@ def is_advanced(connector: str, key: str) -> bool:
 
 
 def table_of(name: str, schema: Json) -> str:
-    every = list(rows(schema, "", default_notes(schema)))
+    every = [row for row in rows(schema, "", default_notes(schema)) if key_of(row) not in UNLISTED]
     shared = rows_of(ROOT / SHARED_PAGE)
     if "client_ca_file" in schema["properties"].get("tls", {}).get("properties", {}):  # a listener's files are the server's
         shared = [row for row in shared if not key_of(row).startswith("tls.")]

@@ -66,10 +66,10 @@ class SettingsTables(unittest.TestCase):
 
         table = table_of("loki_sink", {"properties": {
             "tenant": text("Own."), "username": text("User for HTTP basic authentication."), "password": text("In other words."),
-            "load": text("Advanced."), "tls": {"properties": {"ca_file": text("Shared.")}}}})
+            "load": text("Unlisted."), "page_size": text("Advanced."), "tls": {"properties": {"ca_file": text("Shared.")}}}})
         self.assertEqual(re.findall(r"^\| `(.+?)`", table, re.MULTILINE), ["tenant", "password"])
         self.assertEqual(re.findall(r"(shared settings|http_source|plugin inspect loki_sink).*: (.*)\.", table),
-                         [("shared settings", "`tls.ca_file`"), ("http_source", "`username`"), ("plugin inspect loki_sink", "`load`")])
+                         [("shared settings", "`tls.ca_file`"), ("http_source", "`username`"), ("plugin inspect loki_sink", "`page_size`")])
 
     def test_a_key_is_named_once(self):
         url = {"type": "string", "description": "Own.", "x-sluice-replaces": ["username", "database"]}
