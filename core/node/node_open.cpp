@@ -115,7 +115,7 @@ Result<OpenedPartition> Node::Impl::open(Opening& opening) {
   log::LogOptions log = log_options(opening.topic, place);
   log.must_exist = origin == Origin::kWitnessed;
   log.may_retry = [this, slot = opening.slot.get()] {
-    return std::exchange(slot->may_use_reserve, false) || room.level() != RoomLevel::kFull;
+    return std::exchange(slot->may_use_reserve, false) || room.level() != RoomLevel::kFull || (slot->host && slot->host->awaits_trim());
   };
   connect(log, place, *opening.slot->shard, opening.slot->name);
   if (cluster) return open_partition_replica(opening, std::move(log));

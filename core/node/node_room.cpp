@@ -29,7 +29,9 @@ void Node::Impl::release_reserve_if_full(storage::Storage& storage, const std::s
 Result<void> Node::Impl::look_at_room() {
   SLUICE_TRY(const storage::Space space, options.storage->space(directory.path()));
   const std::string path = fmt::format("{}/{}", directory.path(), kReserveName);
-  switch (room.observe(space)) {
+  const DiskRoom::Advice advice = room.observe(space);
+  prewrite->set_suspended(room.level() != RoomLevel::kEnough);
+  switch (advice) {
     case DiskRoom::Advice::kNone:
       break;
     case DiskRoom::Advice::kTakeReserve:

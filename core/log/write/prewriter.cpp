@@ -36,7 +36,7 @@ std::optional<Prewriter::Step> Prewriter::next(std::uint64_t end, std::uint64_t 
   if (now - std::exchange(flushed_at_, now) < kPrewriteIdle) rested_ = false;
   const std::uint64_t ahead = end_ - std::min(end, end_);
   hold(ahead);
-  if (step_ || stopped_ || rested_ || suspended_for_ != 0) return std::nullopt;
+  if (step_ || stopped_ || rested_ || suspended_for_ != 0 || budget_->is_suspended()) return std::nullopt;
   const std::uint64_t wanted = std::clamp(std::max(second_bytes_, last_second_bytes_), kPrewriteStepBytes, kPrewriteAheadMax);
   // Whole steps where there are several, and never so few bytes that every flush had to make the file grow.
   if (ahead > std::max(wanted - kPrewriteStepBytes, wanted / 2)) return std::nullopt;

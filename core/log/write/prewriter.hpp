@@ -2,6 +2,7 @@
 // Zeros ahead of the entries: docs/internals/log-format.md, "Zeros ahead".
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,6 +23,13 @@ inline constexpr std::uint64_t kPrewriteAlignment = 512;         // a sector tha
 class PrewriteBudget : public ByteBudget {
  public:
   explicit PrewriteBudget(std::uint64_t bytes = kPrewriteNodeBytes) : ByteBudget(bytes) {}
+
+  // While the disk is short of space, zeros would take what a trim or a checkpoint needs.
+  void set_suspended(bool suspended) { suspended_.store(suspended, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_suspended() const { return suspended_.load(std::memory_order_relaxed); }
+
+ private:
+  std::atomic<bool> suspended_{false};
 };
 
 // Says which zeros one log writes, and when: beside a flush, a step at a time, so that what is ahead lasts for about a second. Zeros double

@@ -145,6 +145,8 @@ class PartitionHost final : public StateMachine {
   // Everything appended so far goes, whatever retention and consumers say; offsets go on. A trim at the head that begins a segment: once
   // `done` is answered no read sees what was there, also after a crash, and its segments go behind the checkpoint that follows.
   void purge(Completion<PartitionView> done) { purge(std::move(done), clock_.monotonic()); }
+  // True while a trim of this replica is under way. The log may then use the reserve, because the trim frees space.
+  [[nodiscard]] bool awaits_trim() const { return trimming_ || purges_ != 0; }
   void read(const ReadRequest& request, Completion<ReadOutcome> done);
   // Calls the watcher once: after the next commit, or when the partition closes.
   void watch(std::weak_ptr<const Watcher> watcher) { watchers_.add(std::move(watcher)); }
@@ -211,6 +213,8 @@ class PartitionHost final : public StateMachine {
   [[nodiscard]] bool lacks_records() const;
   [[nodiscard]] Offset first_offset() const;
   void read_prefix(const ReadRequest& request, Completion<ReadOutcome> done);
+  // Checks that a read has returned the entry at `op`, and starts a repair if it failed.
+  [[nodiscard]] Result<void> check_block(const Result<std::vector<entry::SharedEntry>>& entries, Op op, std::string_view name);
   void find_time_in_prefix(TimestampUs at, const partition::PrefixBlock& block, Completion<Offset> done);
   [[nodiscard]] std::unique_ptr<Compactor> make_compactor();
   void wait_for_records(const ReadRequest& request, Completion<ReadOutcome> done);
@@ -255,6 +259,7 @@ class PartitionHost final : public StateMachine {
   std::optional<Shard::TimerId> retention_timer_;
   bool retention_due_ = true;
   bool trimming_ = false;
+  std::size_t purges_ = 0;  // in flight
   bool trimmed_ = false;
   std::map<Offset, TrimCause> own_trims_;  // proposed here and not applied yet, by floor
   std::uint64_t undelivered_deleted_ = 0;

@@ -48,16 +48,20 @@ void PartitionHost::read_prefix(const ReadRequest& request, Completion<ReadOutco
     // A later pass or a trim may have deleted the block meanwhile.
     const auto now = state_.prefix().blocks_from(std::max(request.from, state_.floor_offset()));
     if (!entries && (now.empty() || now.front().op != op)) return read(request.without_wait(), std::move(done));
-    if (!entries) {
-      group_.mend(entries.error());
-      return done(fail(std::move(entries).error().with("partition", options_.name)));
-    }
-    if (entries->empty() || entries->front().header().op != op)
-      return done(fail(log::Errc::kDamagedEntry, fmt::format("{}: the compacted block at op {} is missing", options_.name, op)));
+    if (auto found = check_block(entries, op, "the compacted block"); !found) return done(fail(std::move(found).error()));
     outcome.entries = *std::move(entries);
     done(std::move(outcome));
   };
   group_.log().read_ops(op, op, 1, group_.tracked<std::vector<entry::SharedEntry>>(std::move(on_read)));
+}
+
+Result<void> PartitionHost::check_block(const Result<std::vector<entry::SharedEntry>>& entries, Op op, std::string_view name) {
+  if (!entries) {
+    group_.mend(entries.error());
+    return fail(Error(entries.error()).with("partition", options_.name));
+  }
+  if (!entries->empty() && entries->front().header().op == op) return {};
+  return fail(log::Errc::kDamagedEntry, fmt::format("{}: {} at op {} is missing", options_.name, name, op));
 }
 
 void PartitionHost::find_time_in_prefix(TimestampUs at, const partition::PrefixBlock& block, Completion<Offset> done) {

@@ -201,8 +201,10 @@ void PartitionHost::purge(Completion<PartitionView> done, Clock::Monotonic asked
   auto draft = entry::EntryDraft::operation(entry::EntryKind::kPartitionOp, encode(partition::Trim{group_.next_offset()}));
   if (!draft) return done(fail(std::move(draft).error()));
   own_trims_.try_emplace(group_.next_offset(), TrimCause::kPurge);
+  ++purges_;
   // Durable whatever the topic promises: what was purged does not come back.
   group_.propose_with_roll(*std::move(draft), true, [this, done = std::move(done)](Result<Proposed> outcome) mutable {
+    --purges_;
     if (!outcome) return done(fail(std::move(outcome).error()));
     done(view());
     group_.request_checkpoint();

@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <fmt/format.h>
-
-#include "core/log/errc.hpp"
 #include "core/node/partition/partition_host.hpp"
 
 namespace sluice::node {
@@ -75,13 +72,12 @@ void PartitionHost::load_aborted_blocks(std::unique_ptr<FilteredRead> filtered) 
     return filtered->done(std::move(filtered->outcome));
   }
   const Op op = filtered->unread_blocks.front();
-  auto on_read = [this, op, filtered = std::move(filtered)](Result<std::vector<entry::SharedEntry>> entries) mutable {
+  auto on_read = [this, op, filtered = std::move(filtered)](const Result<std::vector<entry::SharedEntry>>& entries) mutable {
     if (filtered->request.from < std::max(state_.floor_offset(), state_.prefix().end))
       return read(filtered->request.without_wait(), std::move(filtered->done));
-    if (!entries) group_.mend(entries.error());
-    if (entries && (entries->empty() || entries->front().header().op != op))
-      entries = fail(log::Errc::kDamagedEntry, fmt::format("the list of aborted transactions at op {} is missing", op));
-    auto ranges = entries ? partition::decode_aborted_block(entries->front().view.body()) : fail(entries.error());
+    if (auto found = check_block(entries, op, "the list of aborted transactions"); !found)
+      return filtered->done(fail(std::move(found).error()));
+    auto ranges = partition::decode_aborted_block(entries->front().view.body());
     if (!ranges) return filtered->done(fail(std::move(ranges).error().with("partition", options_.name)));
     aborted_block_ = {op, *std::move(ranges)};
     load_aborted_blocks(std::move(filtered));

@@ -85,6 +85,14 @@ class Standalone(unittest.TestCase):
         eventually(lambda: append(self.daemon, RECORD), "a write")
         eventually((self.daemon.data / "reserve").exists, "the reserve")
 
+    def test_a_purge_that_is_the_first_write_to_find_the_disk_full_uses_the_reserve(self):
+        for _ in range(10):
+            append(self.daemon, RECORD)
+        occupy(self.daemon)
+        self.daemon.post("topics/s/t/purge")
+        self.assertEqual(first_offset(self.daemon), 10)
+        eventually(lambda: append(self.daemon, RECORD), "a write")
+
     def test_status_reports_the_disk_until_there_is_space(self):
         self.assertRegex(self.daemon.cli("status"), r"local +up +\S+ +ok .* 1.0 MiB +256.0 KiB")
         for leave, state in (600 << 10, "low"), (0, "full"):
@@ -99,11 +107,12 @@ class Standalone(unittest.TestCase):
             append(self.daemon, RECORD)
         with ThreadPoolExecutor(1) as pool:
             occupy(self.daemon)
-            # It waits in the log if it comes before the next sample of the free space, and is rejected otherwise.
+            # It waits in the log if it comes before the next sample of the free space, and is purged. Otherwise it is retried after the purge.
             write = pool.submit(append, self.daemon, RECORD[:100_000])
             eventually(lambda: metric(self.daemon, "sluice_storage_low") == 2, "the full disk")
             self.daemon.cli("topic", "purge", "s/t", "--yes")
-            self.assertEqual(first_offset(self.daemon), 10 if write.exception() else 11)
+            allowed = [(10, 10)] if write.exception() else [(11, 11), (10, 11)]
+            self.assertIn((first_offset(self.daemon), self.next_offset()), allowed)
         eventually(lambda: append(self.daemon, RECORD), "a write")
 
     def test_a_start_without_any_space_keeps_the_records_and_resumes_by_itself(self):

@@ -41,6 +41,13 @@ class PrewriterTest : public ::testing::Test {
 };
 using Prewriting = PrewriterTest;
 
+TEST_F(Prewriting, WritesNoZerosWhileTheBudgetIsSuspended) {
+  budget_->set_suspended(true);
+  EXPECT_FALSE(flush());
+  budget_->set_suspended(false);
+  EXPECT_TRUE(flush());
+}
+
 TEST_F(Prewriting, BeginsWithTheFirstFlushAndKeepsAtLeastHalfAStepAhead) {
   EXPECT_TRUE(flush());
   EXPECT_EQ(ahead(), kPrewriteStepBytes + 408) << "a step behind the next sector";
