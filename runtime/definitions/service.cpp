@@ -26,6 +26,15 @@ std::unexpected<Error> not_defined(const std::string& key) {
   return fail(Errc::kNotFound, fmt::format("connector '{}' is not defined", clean_text(key, kShownKeyBytesMax)));
 }
 
+// Connect's API records a reset of a SQL sink's offsets in this setting. A rollback restores the configuration, but not the offsets.
+void keep_offsets_reset(const Document& active, Document& restored) {
+  const boost::json::value* settings = active.values.if_contains("plugin_config");
+  const boost::json::value* time = settings && settings->is_object() ? settings->get_object().if_contains("offsets_valid_from") : nullptr;
+  if (time == nullptr || active.text("plugin") != restored.text("plugin")) return;
+  if (boost::json::value* own = restored.values.if_contains("plugin_config"); own != nullptr && own->is_object())
+    own->get_object()["offsets_valid_from"] = *time;
+}
+
 Result<void> require_valid(const std::vector<config::Finding>& findings) {
   if (config::has_errors(findings)) return fail(config::Errc::kInvalid, config::joined(findings));
   return {};
@@ -232,6 +241,8 @@ Result<Applied> Service::rollback(const std::string& key, std::optional<std::uin
   SLUICE_TRY(Document document, document_of(target));
   WriteOptions restoring = write;
   restoring.note = note_of(target);
+  SLUICE_TRY(const Document active, active_document(history));
+  if (!restoring.note.empty()) keep_offsets_reset(active, document);
   return add_version(std::move(document), std::move(history), restoring, target.number);
 }
 

@@ -180,14 +180,25 @@ class Cases:
         self.write_and_stop(4)
         self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2", "4"])
 
-    def test_a_reset_under_a_revoked_grant_outlives_the_connector(self):
+    def test_a_reset_under_a_revoked_grant_outlives_the_connector_and_its_dead_letters(self):
         self.insert_one_and_stop()
         self.limit_offsets_grants("INSERT")
         self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
         config = self.sluice.configs[self.name]
         self.sluice.delete(self.name)
+        self.sluice.daemon.run("topic", "create", f"dlq/dlq.{self.name}")  # unless the sink has done so
+        self.sluice.daemon.command("topic", "delete", f"dlq/dlq.{self.name}", "--yes")
         self.db.sql(f"GRANT SELECT, UPDATE ON sluice_offsets TO {self.name}")
         self.sluice.run(self.name, config)
+        self.write_and_stop(2)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2"])
+
+    def test_a_reset_under_a_revoked_grant_outlives_a_rollback(self):
+        self.insert_one_and_stop()
+        self.limit_offsets_grants("INSERT")
+        self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+        self.sluice.daemon.post(f"definitions/{self.name}/rollback")
+        self.db.sql(f"GRANT SELECT, UPDATE ON sluice_offsets TO {self.name}")
         self.write_and_stop(2)
         self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2"])
 

@@ -6,12 +6,14 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "core/base/checksum.hpp"
 #include "core/base/parse_number.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/definitions/errc.hpp"
 #include "runtime/modules/connect/rest/source_offsets.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/health/host_state.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/kafka/names.hpp"
@@ -119,9 +121,20 @@ Result<void> purge_progress(const Connectors& connectors, const std::string& key
   return purged || purged.error().is(pipeline::Errc::kConnectorNotFound) ? Result<void>() : fail(purged.error());
 }
 
-// The database's time of the last reset that could not reach the offsets table. Like the offsets, it outlives the definition.
+// The database's time of the last reset that could not reach the offsets table. It has a topic of its own, so that it outlives
+// the definition and the dead letters. The Kafka back end derives a transactional id from the state's name.
 pipeline::HostState reset_time_of(const store::Store& store, const StoredConnector& sink) {
-  return {store, sink.key, "sluice__reset_" + sink.document.text("plugin")};
+  return {store,
+          {std::string(pipeline::kDeadLetterStream), "resets." + sink.key},
+          fmt::format("sluice__reset_{}_{:016x}", sink.document.text("plugin"), xxh3_64(as_bytes(sink.key))),
+          {}};
+}
+
+Result<std::string> read_reset_time(const store::Store& store, const StoredConnector& sink) {
+  auto time = reset_time_of(store, sink).read();
+  if (!time || !time->empty()) return time;
+  // Release 0.4 kept it in the dead-letter topic.
+  return pipeline::HostState(store, sink.key, "sluice__reset_" + sink.document.text("plugin")).read();
 }
 
 bool is_jdbc_sink(const StoredConnector& sink) {
@@ -131,7 +144,7 @@ bool is_jdbc_sink(const StoredConnector& sink) {
 
 Result<void> apply_reset_time(const store::Store& store, StoredConnector& sink) {
   if (!is_jdbc_sink(sink)) return {};
-  SLUICE_TRY(const std::string time, reset_time_of(store, sink).read());
+  SLUICE_TRY(const std::string time, read_reset_time(store, sink));
   if (!time.empty()) subtable(sink.document.values, "plugin_config")["offsets_valid_from"] = time;
   return {};
 }
