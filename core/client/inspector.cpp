@@ -33,11 +33,6 @@ void Inspector::producers(PartitionRef partition, Completion<std::vector<Produce
         out.back().transaction_start = transaction->first_offset;
       }
     }
-    // The producer table can evict an idle producer whose transaction still blocks the readers.
-    for (const auto& [id, transaction] : view->state->transactions().all()) {
-      if (transaction.first_offset && view->state->producers().find(id) == nullptr)
-        out.push_back({id, transaction.ref.epoch, -1, transaction.since, transaction.first_offset});
-    }
     done(std::move(out));
   });
 }

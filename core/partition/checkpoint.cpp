@@ -226,6 +226,7 @@ Result<PartitionState> PartitionState::decode_checkpoint(Bytes bytes) {
     SLUICE_TRY(state.transactions_, TransactionIndex::decode(reader));
     if (state.transactions_.empty()) return malformed_checkpoint("the list of transactions is empty");
     if (state.stable_offset() > state.next_offset_) return malformed_checkpoint("a transaction lies beyond the partition's end");
+    for (const auto& [id, transaction] : state.transactions_.all()) state.producers_.set_pinned(id, transaction.first_offset.has_value());
   }
   if (*version >= kFirstVersionWithTransactions ? !reader.finished() : *version == kFirstVersionWithPrefix) {
     SLUICE_TRY(state.prefix_, decode_prefix(reader));

@@ -182,8 +182,8 @@ Result<void> PartitionState::apply(const entry::EntryView& entry) {
   }
   Result<Epoch> outcome = apply_body(entry);
   if (header.has(entry::flag::kHasClient)) record(header, outcome);
-  if (header.has(entry::flag::kHasProducer)) producers_.record(header);
   if (header.has(entry::flag::kTransactional)) transactions_.add_batch(header);
+  if (header.has(entry::flag::kHasProducer)) producers_.record(header, transactions_.has_open_records(header.producer().id));
   if (!outcome) return fail(std::move(outcome).error());
   return {};
 }
@@ -252,8 +252,10 @@ Result<Epoch> PartitionState::apply_op_entry(const entry::EntryView& entry) {
   const auto* end = std::get_if<EndTransaction>(&op);
   if ((end != nullptr) != (header.kind == entry::EntryKind::kTransactionEnd))
     return fail(Errc::kMalformed, fmt::format("op {}: the body does not fit an entry of kind '{}'", header.op, to_string(header.kind)));
-  if (transaction_of(op) == nullptr) return apply_op(op);
+  const TransactionRef* transaction = transaction_of(op);
+  if (transaction == nullptr) return apply_op(op);
   end != nullptr ? transactions_.end(*end, header) : transactions_.begin(std::get<BeginTransaction>(op), header);
+  producers_.set_pinned(transaction->producer_id, transactions_.has_open_records(transaction->producer_id));
   return Epoch{};
 }
 

@@ -60,6 +60,7 @@ Result<std::optional<Offset>> ProducerTable::find_duplicate(entry::ProducerSeque
 }
 
 bool ProducerTable::oldest_is_idle(TimestampUs now, std::int64_t idle_us) const {
+  if (by_last_op_.empty()) return false;
   std::int64_t idle = 0;
   return !__builtin_sub_overflow(now.value(), producers_.at(by_last_op_.begin()->second).last_time.value(), &idle) && idle > idle_us;
 }
@@ -68,7 +69,7 @@ bool ProducerTable::has_capacity(TimestampUs now) const {
   return size() < kProducersMax || oldest_is_idle(now, kProducerRetryUs);
 }
 
-void ProducerTable::record(const entry::EntryHeader& entry) {
+void ProducerTable::record(const entry::EntryHeader& entry, bool pinned) {
   const entry::ProducerSequence batch = entry.producer();
   Producer& producer = producers_[batch.id];
   by_last_op_.erase(producer.last_op);
@@ -78,10 +79,21 @@ void ProducerTable::record(const entry::EntryHeader& entry) {
   producer.records += entry.message_count;
   producer.last_op = entry.op;
   producer.last_time = entry.base_timestamp;
-  by_last_op_.emplace(entry.op, batch.id);
-  while (size() > kProducersMax || (size() > kProducersAlwaysKept && oldest_is_idle(entry.base_timestamp, kProducerIdleUs))) {
+  if (!pinned) by_last_op_.emplace(entry.op, batch.id);
+  while ((size() > kProducersMax && !by_last_op_.empty()) ||
+         (size() > kProducersAlwaysKept && oldest_is_idle(entry.base_timestamp, kProducerIdleUs))) {
     producers_.erase(by_last_op_.begin()->second);
     by_last_op_.erase(by_last_op_.begin());
+  }
+}
+
+void ProducerTable::set_pinned(std::int64_t id, bool pinned) {
+  const Producer* producer = find(id);
+  if (producer == nullptr) return;
+  if (pinned) {
+    by_last_op_.erase(producer->last_op);
+  } else {
+    by_last_op_.emplace(producer->last_op, id);
   }
 }
 
@@ -104,7 +116,7 @@ void ProducerTable::encode(ByteWriter& writer) const {
 
 Result<ProducerTable> ProducerTable::decode(ByteReader& reader) {
   const auto count = reader.get<std::uint32_t>();
-  if (!count || *count > kProducersMax) return malformed_producers();
+  if (!count) return malformed_producers();  // pinned producers can exceed kProducersMax
   ProducerTable table;
   std::int64_t previous = -1;
   for (std::uint32_t i = 0; i < *count; ++i) {

@@ -56,8 +56,10 @@ class ProducerTable {
   // False if one more producer would evict another that may still retry.
   [[nodiscard]] bool has_capacity(TimestampUs now) const;
 
-  // Applies a committed entry that has flag::kHasProducer.
-  void record(const entry::EntryHeader& entry);
+  // Applies a committed entry that has flag::kHasProducer. `pinned`: as for set_pinned().
+  void record(const entry::EntryHeader& entry, bool pinned = false);
+  // A pinned producer is never evicted. The encoding does not hold the pins. Ignores an unknown producer.
+  void set_pinned(std::int64_t id, bool pinned);
 
   [[nodiscard]] std::size_t size() const { return producers_.size(); }
   [[nodiscard]] const std::map<std::int64_t, Producer>& all() const { return producers_; }
@@ -70,7 +72,7 @@ class ProducerTable {
   [[nodiscard]] bool oldest_is_idle(TimestampUs now, std::int64_t idle_us) const;
 
   std::map<std::int64_t, Producer> producers_;
-  std::map<Op, std::int64_t> by_last_op_;
+  std::map<Op, std::int64_t> by_last_op_;  // without the pinned ones
 };
 
 }  // namespace sluice::partition

@@ -24,6 +24,11 @@ const TransactionIndex::Transaction* TransactionIndex::find(std::int64_t produce
   return found == by_producer_.end() ? nullptr : &found->second;
 }
 
+bool TransactionIndex::has_open_records(std::int64_t producer_id) const {
+  const Transaction* known = find(producer_id);
+  return known != nullptr && known->first_offset;
+}
+
 const TransactionIndex::Transaction* TransactionIndex::oldest_open() const {
   return open_by_offset_.empty() ? nullptr : find(open_by_offset_.begin()->second);
 }

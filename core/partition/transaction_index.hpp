@@ -44,6 +44,8 @@ class TransactionIndex {
   [[nodiscard]] bool empty() const { return by_producer_.empty() && aborted_ == AbortedRanges(); }
   [[nodiscard]] const Transaction* find(std::int64_t producer_id) const;
   [[nodiscard]] const std::map<std::int64_t, Transaction>& all() const { return by_producer_; }
+  // Whether the producer has an open transaction with records.
+  [[nodiscard]] bool has_open_records(std::int64_t producer_id) const;
   // The open transaction with the lowest record, or null.
   [[nodiscard]] const Transaction* oldest_open() const;
   // One past the newest end entry, or 0. Compaction removes the entry, but Kafka's consumers expect its offset.

@@ -61,6 +61,19 @@ TEST_F(ProducerTableTest, AFullTableTakesNoProducerWhileTheOldestMayRetry) {
   EXPECT_EQ(table.size(), kProducersMax);
 }
 
+TEST_F(ProducerTableTest, ATableOfPinnedProducersTakesNoOtherAtAnyAge) {
+  for (std::int64_t id = 0; std::cmp_less(id, kProducersMax); ++id) {
+    record({id, 0, 0});
+    table.set_pinned(id, true);
+  }
+  EXPECT_FALSE(table.has_capacity(now + 2 * kProducerIdleUs));
+  table.set_pinned(7, false);
+  EXPECT_TRUE(table.has_capacity(now + 2 * kProducerIdleUs));
+  record({INT64_MAX, 0, 0});
+  EXPECT_EQ(table.find(7), nullptr);
+  EXPECT_NE(table.find(0), nullptr);
+}
+
 TEST_F(ProducerTableTest, DecodesItsEncodingAndNoPrefixOfIt) {
   record({9, 3, 0}, 4);
   record({2, 0, 7});

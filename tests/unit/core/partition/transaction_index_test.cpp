@@ -22,6 +22,7 @@ class TransactionIndexTest : public ::testing::Test {
     entry::EntryStamp stamp{};
     stamp.op = state.last_op().next();
     stamp.base_offset = state.next_offset();
+    stamp.timestamp = now;
     return state.apply(std::move(draft).stamp(stamp).view);
   }
   Result<void> apply(Bytes body, entry::EntryKind kind = entry::EntryKind::kPartitionOp) {
@@ -54,6 +55,7 @@ class TransactionIndexTest : public ::testing::Test {
   }
 
   PartitionState state;
+  TimestampUs now{};
 };
 
 TEST_F(TransactionIndexTest, TheStableOffsetIsTheOldestOpenRecordAndAtLeastTheFloor) {
@@ -84,6 +86,7 @@ TEST_F(TransactionIndexTest, AdmitsABatchOnlyInsideItsTransaction) {
   EXPECT_EQ(refusal(1, 0), "partition.fenced");
   end({1, 2, 1}, false);
   EXPECT_EQ(refusal(1, 1), "partition.fenced");
+  EXPECT_EQ(refusal(1, 3, false), "partition.transaction_state") << "only the coordinator raises the epoch";
 }
 
 TEST_F(TransactionIndexTest, IgnoresLateAndRepeatedSteps) {
@@ -115,6 +118,20 @@ TEST_F(TransactionIndexTest, ForgetsTheOldestClosedTransactionButNoOpenOne) {
   EXPECT_NE(state.transactions().find(0), nullptr);
   EXPECT_EQ(state.transactions().find(1), nullptr);
   EXPECT_NE(state.transactions().find(2), nullptr);
+}
+
+TEST_F(TransactionIndexTest, AnIdleProducerStaysUntilItsTransactionEnds) {
+  begin({1, 0, 1});
+  produce(1);
+  for (std::int64_t id = 2; id < 2000; ++id) abort_one_record({id, 0, 1});
+  state = PartitionState::decode_checkpoint(state.encode_checkpoint()).value();
+  now = now + 2 * kProducerIdleUs;
+  abort_one_record({2000, 0, 1});
+  EXPECT_NE(state.producers().find(1), nullptr);
+  EXPECT_EQ(state.producers().find(2), nullptr);
+  end({1, 0, 1}, true);
+  abort_one_record({2001, 0, 1});
+  EXPECT_EQ(state.producers().find(1), nullptr);
 }
 
 TEST_F(TransactionIndexTest, ABlockTakesTheRangesThatATrimHasLeft) {

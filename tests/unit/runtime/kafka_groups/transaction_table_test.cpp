@@ -180,6 +180,13 @@ TEST_F(TransactionTableTest, AKeyLimitedToOtherStreamsNeitherSeesNorFencesAProdu
   EXPECT_EQ(end(true), kNone);
 }
 
+TEST_F(TransactionTableTest, AnAdministratorsFenceLeavesTheIdToItsKey) {
+  caller.scope = {.all = false, .streams = {"shop"}};
+  restart();
+  EXPECT_EQ(init({"id", {.all = true}}).error, kNone);
+  EXPECT_EQ(init({"id", caller.scope}).error, kNone);
+}
+
 TEST_F(TransactionTableTest, ListsByStateProducerAndAge) {
   init({"idle"});
   restart();
