@@ -18,14 +18,23 @@ constexpr const char* kGapsPendingName = "gaps.pending";
 constexpr std::chrono::minutes kOffsetGapTimeout{5};
 constexpr std::uint64_t kOffsetGapFallback = 1ULL << 40;  // for a log that is ahead of the clock
 
-Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
-  const Result<Offset> end = client::Answer<Offset>::wait(kOffsetGapTimeout, [&](auto done) {
-    node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
-      done(view ? Result<Offset>(view->state->next_offset()) : fail(view.error()));
+// Returns what `take` makes of the state that `call` reports, which is valid only during the completion.
+template <typename T>
+Result<T> await_state(auto call, auto take) {
+  return client::Answer<T>::wait(kOffsetGapTimeout, [&](auto done) {
+    call([take, done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+      done(view ? Result<T>(take(*view->state)) : fail(view.error()));
     });
   });
-  if (!end) return fail(end.error());
-  const Offset next = now > *end ? now : *end + kOffsetGapFallback;
+}
+
+Offset end_of_partition(const partition::PartitionState& state) {
+  return state.next_offset();
+}
+
+Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
+  SLUICE_TRY(const Offset end, await_state<Offset>([&](auto done) { node.inspect(group, std::move(done)); }, end_of_partition));
+  const Offset next = now > end ? now : end + kOffsetGapFallback;
   SLUICE_CHECK(client::Answer<node::Proposed>::wait(
       kOffsetGapTimeout, [&](auto done) { node.append(group, {entry::EntryDraft::gap(next)}, std::move(done)); }));
   return {};
@@ -33,18 +42,10 @@ Result<void> append_offset_gap(node::Node& node, GroupId group, Offset now) {
 
 Result<void> fence_open_transactions(node::Node& node, GroupId group) {
   using Fences = std::vector<partition::BeginTransaction>;
-  SLUICE_TRY(const Fences fences, client::Answer<Fences>::wait(kOffsetGapTimeout, [&](auto done) {
-               node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
-                 done(view ? Result<Fences>(restore_fences(view->state->transactions())) : fail(view.error()));
-               });
-             }));
-  for (const partition::BeginTransaction& fence : fences) {
-    SLUICE_CHECK(client::Answer<Op>::wait(kOffsetGapTimeout, [&](auto done) {
-      node.propose(group, fence, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
-        done(view ? Result<Op>(view->state->last_op()) : fail(view.error()));
-      });
-    }));
-  }
+  const auto fences_of = [](const partition::PartitionState& state) { return restore_fences(state.transactions()); };
+  SLUICE_TRY(const Fences fences, await_state<Fences>([&](auto done) { node.inspect(group, std::move(done)); }, fences_of));
+  for (const partition::BeginTransaction& fence : fences)
+    SLUICE_CHECK(await_state<Offset>([&](auto done) { node.propose(group, fence, std::move(done)); }, end_of_partition));
   return {};
 }
 
