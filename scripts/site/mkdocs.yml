@@ -21,7 +21,7 @@ theme:
       primary: black
       accent: blue
       toggle: {icon: material/weather-sunny, name: Switch to light mode}
-  features: [content.code.copy, navigation.footer, navigation.indexes, navigation.sections, navigation.tabs, search.highlight]
+  features: [content.code.copy, navigation.footer, navigation.sections, navigation.tabs, search.highlight]
 
 extra_css: [assets/site.css]
 extra:

@@ -53,6 +53,13 @@ class Site(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(re.search(r'<link rel="next" href="(.*?)"', self.page("docs/posts/a.html"))[1], "../guide.html")
 
+    def test_the_sidebar_names_the_first_connector_of_a_section(self):
+        done = self.build({"docs/README.md": PAGES["docs/README.md"] + "\n## Connectors\n\n[All](../connectors/README.md)\n",
+                           "connectors/README.md": "# Connectors\n\n## Sinks\n\n[a](sinks/a_sink/README.md), [b](sinks/b_sink/README.md)\n",
+                           "connectors/sinks/a_sink/README.md": "# a_sink\n", "connectors/sinks/b_sink/README.md": "# b_sink\n"})
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertRegex(self.page("connectors/sinks/b_sink/index.html"), r'class="md-nav__link ?">\s*<span class="md-ellipsis">\s*a_sink')
+
     def test_names_a_contributors_page_without_including_it(self):
         done = self.build({"docs/internals/log.md": "# Log\n\n## Segments\n", "docs/posts/a.md": "# A\n\n[The `log` format](../internals/log.md#segments)\n"})
         self.assertEqual(done.returncode, 0, done.stdout)
