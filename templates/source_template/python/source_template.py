@@ -36,7 +36,7 @@ class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
 
     def record(self, item: dict[str, Any]) -> sluice.Record:
         # TODO(connector-author): say which items are bad or unwanted. They stay in the page, so that the cursor passes them.
-        problem = None if "name" in item else "it has no name"
+        problem = "it is marked as invalid" if item.get("invalid") else None
         return sluice.Record(item, key=item["id"], cursor=item["id"], problem=problem, skip=bool(item.get("draft")))
 
     def get(self, **query: object) -> Any:

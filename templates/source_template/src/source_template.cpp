@@ -53,7 +53,7 @@ class SourceTemplate final : public sluice::PagedSource {
     sluice::Item item{.cursor = sluice::Cursor::number(id), .key = std::to_string(id), .format = sluice::Format::kJson};
     row.append_json(item.payload);
     item.skip = row["draft"].as_bool().value_or(false);
-    if (!row["name"].exists()) item.problem = "it has no name";
+    if (row["invalid"].as_bool().value_or(false)) item.problem = "it is marked as invalid";
     return item;
   }
 

@@ -45,15 +45,15 @@ class StandIn : public WithProxy<PluginSourceSubject<kNoFailures | kNoOlderState
   LoopbackServer server_{[this](const HttpSeen& request) { return respond(request); }};
 };
 
-TEST(SourceTemplateTest, PassesADraftAndAnItemWithoutAName) {
+TEST(SourceTemplateTest, PassesADraftAndAnInvalidItem) {
   StandIn api;
-  api.items = {R"({"id":1,"name":"tea","draft":true})", R"({"id":2})", R"({"id":3,"name":"pot","price":19.90})"};
+  api.items = {R"({"id":1,"name":"tea","draft":true})", R"({"id":2,"invalid":true})", R"({"id":3,"name":"pot","price":19.90})"};
   SourceDriver& source = api.make();
   ASSERT_FALSE(source.open(api.config()));
   const PollReport report = source.poll();
   ASSERT_EQ(report.records.size(), 1U);
   EXPECT_EQ(report.records[0].payload, api.items[2]);
-  EXPECT_EQ(report.rejected.at(0).reason, "it has no name");
+  EXPECT_EQ(report.rejected.at(0).reason, "it is marked as invalid");
 }
 
 // The SDK's cases: restarts, rejected batches, corrupt state and dropped connections.

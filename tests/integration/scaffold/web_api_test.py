@@ -154,10 +154,10 @@ class Sources(WithApis):
             self.expect_every_item_once(key)
 
     def test_the_templates_pass_pages_of_drafts_and_report_a_bad_item(self):
-        self.deploy(["skips"], lambda api, _: [api.add(**fields) for fields in [{"draft": True}] * 8 + [{}, {"name": "tea"}]])
+        self.deploy(["skips"], lambda api, _: [api.add(**fields) for fields in [{"draft": True}] * 8 + [{"invalid": True}, {"name": "tea"}]])
         for key in "cpp_skips", "python_skips":
             wait_for(lambda key=key: [record["key"] for record in self.records(key)] == ["10"], f"the last item of {key}", interval=0.2)
-            wait_for(lambda key=key: "it has no name" in self.daemon.output("dlq", "list", key), f"the dead letter of {key}")
+            wait_for(lambda key=key: "it is marked as invalid" in self.daemon.output("dlq", "list", key), f"the dead letter of {key}")
 
 
 class Sinks(WithApis):

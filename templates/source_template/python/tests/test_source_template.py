@@ -32,12 +32,12 @@ def test_an_item_becomes_a_record_with_exact_numbers(api, config):
         assert [(record.key, record.payload) for record in driver.drain()] == [(b"1", b'{"id":1,"name":"tea","price":19.90}')]
 
 
-def test_the_cursor_passes_drafts_and_an_item_without_a_name(api, config):
-    for fields in [{"draft": True}] * 12 + [{}, {"name": "pot"}]:
+def test_the_cursor_passes_drafts_and_an_invalid_item(api, config):
+    for fields in [{"draft": True}] * 12 + [{"invalid": True}, {"name": "pot"}]:
         api.add(**fields)
     with SourceDriver(SourceTemplate, config) as driver:
         assert [record.key for record in driver.drain()] == [b"14"]
-    assert [(record.key, error.text) for record, error in driver.dead_letters] == [(b"13", "it has no name")]
+    assert [(record.key, error.text) for record, error in driver.dead_letters] == [(b"13", "it is marked as invalid")]
 
 
 def test_an_outage_loses_no_item(api, config):
