@@ -6,10 +6,10 @@ import subprocess
 from pathlib import Path
 
 COMPAT_LIBRARY = "libsluice_archive_compat.so"
-# The versions that glibc 2.34 and GCC 11's libstdc++ lack, each with the symbols that work without it. compat.c defines arc4random.
+# The versions that glibc 2.34 and GCC 11's libstdc++ lack, each with the symbols that work without it. compat.c defines those of 2.36.
 AVOIDABLE_VERSIONS = {
     "GLIBC_2.35": {"hypot"},
-    "GLIBC_2.36": {"arc4random"},
+    "GLIBC_2.36": {"arc4random", "arc4random_buf"},
     "GLIBCXX_3.4.30": {"_ZNSt18condition_variable4waitERSt11unique_lockISt5mutexE"},
 }
 
@@ -57,5 +57,5 @@ def lower_versions(file: Path) -> None:
         for symbol in symbols:
             run("patchelf", "--clear-symbol-version", symbol, file)
         drop_requirement(file, version)
-        if "arc4random" in symbols:
+        if version == "GLIBC_2.36":
             run("patchelf", "--add-needed", COMPAT_LIBRARY, file)
