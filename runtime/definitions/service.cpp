@@ -26,15 +26,6 @@ std::unexpected<Error> not_defined(const std::string& key) {
   return fail(Errc::kNotFound, fmt::format("connector '{}' is not defined", clean_text(key, kShownKeyBytesMax)));
 }
 
-// Connect's API records a reset of a SQL sink's offsets in this setting. A rollback restores the configuration, but not the offsets.
-void keep_offsets_reset(const Document& active, Document& restored) {
-  const boost::json::value* settings = active.values.if_contains("plugin_config");
-  const boost::json::value* time = settings && settings->is_object() ? settings->get_object().if_contains("offsets_valid_from") : nullptr;
-  if (time == nullptr || active.text("plugin") != restored.text("plugin")) return;
-  if (boost::json::value* own = restored.values.if_contains("plugin_config"); own != nullptr && own->is_object())
-    own->get_object()["offsets_valid_from"] = *time;
-}
-
 Result<void> require_valid(const std::vector<config::Finding>& findings) {
   if (config::has_errors(findings)) return fail(config::Errc::kInvalid, config::joined(findings));
   return {};
@@ -42,6 +33,22 @@ Result<void> require_valid(const std::vector<config::Finding>& findings) {
 
 Result<Document> document_of(const Version& version) {
   return require_document(boost::json::value(version.toml), fmt::format("version {}", version.number));
+}
+
+// Connect's API records a reset of a SQL sink's offsets in this setting. A rollback restores the configuration, but not the offsets.
+void keep_offsets_reset(const History& history, Document& restored) {
+  const auto setting = [](const Document& document, std::string_view name) {
+    const boost::json::value* settings = document.values.if_contains("plugin_config");
+    return settings != nullptr && settings->is_object() ? settings->get_object().if_contains(name) : nullptr;
+  };
+  if (const auto* storage = setting(restored, "store_offsets"); storage == nullptr || *storage == "always") return;
+  for (const Version& version : history.versions) {
+    const Document document = document_of(version).value_or(Document());
+    const boost::json::value* time = setting(document, "offsets_valid_from");
+    if (time == nullptr || document.text("plugin") != restored.text("plugin")) continue;
+    restored.values.at("plugin_config").get_object()["offsets_valid_from"] = *time;
+    return;
+  }
 }
 
 Result<Document> active_document(const History& history) {
@@ -241,8 +248,7 @@ Result<Applied> Service::rollback(const std::string& key, std::optional<std::uin
   SLUICE_TRY(Document document, document_of(target));
   WriteOptions restoring = write;
   restoring.note = note_of(target);
-  SLUICE_TRY(const Document active, active_document(history));
-  if (!restoring.note.empty()) keep_offsets_reset(active, document);
+  keep_offsets_reset(history, document);
   return add_version(std::move(document), std::move(history), restoring, target.number);
 }
 

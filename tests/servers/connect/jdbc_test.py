@@ -186,7 +186,6 @@ class Cases:
         self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
         config = self.sluice.configs[self.name]
         self.sluice.delete(self.name)
-        self.sluice.daemon.run("topic", "create", f"dlq/dlq.{self.name}")  # unless the sink has done so
         self.sluice.daemon.command("topic", "delete", f"dlq/dlq.{self.name}", "--yes")
         self.db.sql(f"GRANT SELECT, UPDATE ON sluice_offsets TO {self.name}")
         self.sluice.run(self.name, config)

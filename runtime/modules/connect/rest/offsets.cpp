@@ -2,18 +2,17 @@
 #include "runtime/modules/connect/rest/offsets.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
-#include "core/base/checksum.hpp"
 #include "core/base/parse_number.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/definitions/errc.hpp"
 #include "runtime/modules/connect/rest/source_offsets.hpp"
-#include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/health/host_state.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/kafka/names.hpp"
@@ -121,20 +120,11 @@ Result<void> purge_progress(const Connectors& connectors, const std::string& key
   return purged || purged.error().is(pipeline::Errc::kConnectorNotFound) ? Result<void>() : fail(purged.error());
 }
 
-// The database's time of the last reset that could not reach the offsets table. It has a topic of its own, so that it outlives
-// the definition and the dead letters. The Kafka back end derives a transactional id from the state's name.
-pipeline::HostState reset_time_of(const store::Store& store, const StoredConnector& sink) {
-  return {store,
-          {std::string(pipeline::kDeadLetterStream), "resets." + sink.key},
-          fmt::format("sluice__reset_{}_{:016x}", sink.document.text("plugin"), xxh3_64(as_bytes(sink.key))),
-          {}};
-}
-
-Result<std::string> read_reset_time(const store::Store& store, const StoredConnector& sink) {
-  auto time = reset_time_of(store, sink).read();
-  if (!time || !time->empty()) return time;
-  // Release 0.4 kept it in the dead-letter topic.
-  return pipeline::HostState(store, sink.key, "sluice__reset_" + sink.document.text("plugin")).read();
+// The two places of the database's time of the last reset that could not reach the offsets table. Both outlive the definition.
+// Release 0.4 knows only the first, in the dead-letter topic, so that one is never the older. The second outlives the dead letters too.
+std::array<pipeline::HostState, 2> reset_times_of(const store::Store& store, const StoredConnector& sink) {
+  const std::string name = "sluice__reset_" + sink.document.text("plugin");
+  return {{{store, sink.key, name}, {store, sink.key + "__resets", name}}};
 }
 
 bool is_jdbc_sink(const StoredConnector& sink) {
@@ -144,8 +134,12 @@ bool is_jdbc_sink(const StoredConnector& sink) {
 
 Result<void> apply_reset_time(const store::Store& store, StoredConnector& sink) {
   if (!is_jdbc_sink(sink)) return {};
-  SLUICE_TRY(const std::string time, read_reset_time(store, sink));
-  if (!time.empty()) subtable(sink.document.values, "plugin_config")["offsets_valid_from"] = time;
+  for (const pipeline::HostState& place : reset_times_of(store, sink)) {
+    SLUICE_TRY(const std::string time, place.read());
+    if (time.empty()) continue;
+    subtable(sink.document.values, "plugin_config")["offsets_valid_from"] = time;
+    break;
+  }
   return {};
 }
 
@@ -162,7 +156,8 @@ Result<void> forget_destination_offsets(Connectors& connectors, StoredConnector 
   if (!reply.ok()) return reply.is("pipeline.no_such_action") && !is_jdbc_sink(connector) ? Result<void>() : reply.failure();
   const std::string valid_from = text_at(reply.body, "/offsets_valid_from");
   if (valid_from.empty()) return {};
-  SLUICE_CHECK(reset_time_of(connectors.store(), connector).update([&](std::string_view) { return Result<std::string>(valid_from); }));
+  for (const pipeline::HostState& place : reset_times_of(connectors.store(), connector))
+    SLUICE_CHECK(place.update([&](std::string_view) { return Result<std::string>(valid_from); }));
   SLUICE_CHECK(apply_reset_time(connectors.store(), connector));
   return connectors.save(connector);
 }
