@@ -101,7 +101,9 @@ void Rows::check() const {
   const std::string context = sqlstate.starts_with("22") ? field(PG_DIAG_CONTEXT) : "";
   if (const std::size_t at = context.find(kColumn, context.find("COPY ")); column.empty() && at != std::string::npos)
     column = context.substr(at, context.find(": \"", at + kColumn.size()) - at).substr(kColumn.size());
-  throw SqlError(sqlstate, message, field(PG_DIAG_MESSAGE_HINT),
+  std::string hint = field(PG_DIAG_MESSAGE_HINT);
+  if (hint.empty() && field(PG_DIAG_MESSAGE_PRIMARY).starts_with("permission denied for ")) hint = kGrantHint;
+  throw SqlError(sqlstate, message, std::move(hint),
                  {.schema = field(PG_DIAG_SCHEMA_NAME),
                   .table = field(PG_DIAG_TABLE_NAME),
                   .column = column,

@@ -57,6 +57,9 @@ struct ConnectionConfig {
   void validate_connection() const;
 };
 
+// The hint of a SqlError for a missing privilege, if the server gives none.
+inline constexpr std::string_view kGrantHint = "Give the connector's user that privilege with GRANT.";
+
 // An error response from the server. The daemon retries it unless the connector attributes it to a record.
 class SqlError : public ConnectorError {
  public:

@@ -80,7 +80,7 @@ class Jobs(Shop):
                                     for total, year in (("19.90", 2026), ("0.10", 2026), ("5", 2020))])
         (target,) = self.mirror("postgres")
         self.drain()
-        query = (SOURCE / "docs/guides/mirror.md").read_text().split("```sql\n")[1].split("```")[0]
+        query = (SOURCE / "docs/guides/mirror.md").read_text().split("## From MongoDB")[1].split("```sql\n")[1].split("```")[0]
         self.assertEqual([list(map(str, row.values())) for row in target.client.sql(query)], [["Bern", "20.00"]])
 
     def test_documents_of_16_mib_are_inserted_and_updated(self):

@@ -70,6 +70,19 @@ class Managed(ManagedCase):
         daemon.command("mirror", "cutover", "capture", "mirror", "--yes")
         self.assertEqual(server.sql("warehouse", "INSERT INTO items (v) VALUES ('new') RETURNING id"), "30001")
 
+    def test_a_user_who_owns_no_table_follows_the_hints(self):
+        server = self.server()
+        server.sql("shop", f"CREATE ROLE reader LOGIN REPLICATION PASSWORD '{server.env['PGPASSWORD']}'; GRANT SELECT ON items, parts, part TO reader")
+        daemon = self.mirror(server.uri("shop").replace("//postgres:", "//reader:"), server.uri("warehouse")).start()
+
+        def follow_hint(verb):
+            server.sql("shop", wait_for(lambda: re.search(rf"run ({verb} PUBLICATION .*) as an admin", daemon.output("why", "capture")), verb)[1])
+        follow_hint("CREATE")
+        wait_for(lambda: self.is_equal(server), "the snapshot", tolerate=(Exception,))
+        server.sql("shop", "CREATE TABLE later (id int PRIMARY KEY); INSERT INTO later VALUES (7); GRANT SELECT ON later TO reader")
+        follow_hint("ALTER")
+        wait_for(lambda: server.digest("shop", "later") == server.digest("warehouse", "later"), "the new table", tolerate=(Exception,))
+
     def test_required_tls(self):
         server = self.server()
         data = server.directory / "data"

@@ -65,7 +65,7 @@ std::string cure_for(const SqlError& error, const std::string& table, const std:
   if (state == "2BP01") return "Drop or change the objects that the error names at the target. `drop_columns = false` keeps a column.";
   if (state == "55P03") return "End the transaction that has locked the target table.";
   if (state == "22008") return "Correct the date at the source, or change the column to text at the target.";
-  if (state != "42501" || !error.outcome().hint.empty()) return "";
+  if (state != "42501" || (!error.outcome().hint.empty() && error.outcome().hint != kGrantHint)) return "";
   return text.find("row-level") != std::string_view::npos
              ? fmt::format("Run ALTER ROLE {} BYPASSRLS on the target.", user)
              : fmt::format("Give {} that privilege on the target with GRANT. Following a migration needs the table's ownership.", user);

@@ -116,7 +116,7 @@ std::string Catalog::publication_statement(const Observation& observation) const
   std::string tables;
   std::set<std::string> schemas;
   for (const auto& [oid, table] : observation.tables) {
-    if (table->blocked || publication_.all_tables) continue;
+    if ((table->blocked && !table->needs_owner) || publication_.all_tables) continue;
     append_item(tables, "ONLY " + table->name.sql());
     schemas.insert(string_literal(table->name.schema));
   }
@@ -221,6 +221,14 @@ void Catalog::require_usable(const Observation& observation) {
   if (!publication_.exists && is_standby()) {
     throw_setup(fmt::format("publication {} does not exist, and the server is a standby", config_.publication),
                 fmt::format("As the tables' owner, run {} on the primary.", publication_statement(observation)));
+  }
+  const auto is_usable = [](const auto& item) { return !item.second->blocked; };
+  const auto needs_owner = [](const auto& item) { return item.second->needs_owner; };
+  if (!publication_.exists && !publication_.all_tables && std::ranges::none_of(observation.tables, is_usable) &&
+      std::ranges::any_of(observation.tables, needs_owner)) {
+    throw_setup(
+        fmt::format("the user may not create publication {}, because it does not own the tables", config_.publication),
+        fmt::format("Make the user a member of the owner's role, or run {} as an administrator.", publication_statement(observation)));
   }
   if (!publication_.exists && !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE')").flag(0, 0)) {
     throw_setup(fmt::format("the user may not create publication {}", config_.publication),

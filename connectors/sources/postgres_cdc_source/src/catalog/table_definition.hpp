@@ -94,6 +94,7 @@ struct TableDefinition {
   Problem blocked;     // its changes are missing or cannot identify their rows
   Problem unreadable;  // a snapshot cannot read it
   Problem warning;
+  bool needs_owner = false;  // `blocked` only because the user may not publish it
 
   // At every level.
   [[nodiscard]] std::vector<Oid> partition_oids() const;

@@ -41,6 +41,12 @@ std::string describe_level(const ListedTable& table, const ListedTable& level) {
   return &level == &table ? "table " + table.name.sql() : fmt::format("partition {} of table {}", level.name.sql(), table.name.sql());
 }
 
+Problem ownership_problem(const ListedTable& table, const CdcConfig& config) {
+  return {"postgres.table", fmt::format("only the owner of table {} can add it to publication {}", table.name.sql(), config.publication),
+          fmt::format("Make the user a member of the owner's role, or run ALTER PUBLICATION {} ADD TABLE ONLY {} as an administrator.",
+                      quote(config.publication), table.name.sql())};
+}
+
 }  // namespace
 
 TableDefinition TableDescriber::describe(const ListedTable& table, const std::vector<ListedColumn>& columns,
@@ -76,6 +82,7 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   if (!config.snapshot_only) {
     out.warning = harm_of_publishing(table, columns);
     out.blocked = publishing_problem(table);
+    out.needs_owner = out.blocked && out.blocked == ownership_problem(table, config) && !out.warning;
     // Publishing the table would break the application that writes it.
     if (!out.published && !out.blocked) out.blocked = std::exchange(out.warning, {});
     if (!out.blocked && !out.warning) out.blocked = identity_problem(table, columns);
@@ -240,9 +247,7 @@ Problem TableDescriber::publishing_problem(const ListedTable& table) const {
     return {"postgres.table", fmt::format("publication {} does not publish {} under its own name", config.publication, name),
             "List a partitioned table without its partitions, and set publish_via_partition_root on the publication."};
   }
-  if (table.owned) return {};
-  return {"postgres.table", fmt::format("only the owner of table {} can add it to publication {}", name, config.publication),
-          "Add the table to the publication as its owner."};
+  return table.owned ? Problem() : ownership_problem(table, config);
 }
 
 Problem TableDescriber::harm_of_publishing(const ListedTable& table, const std::vector<ListedColumn>& columns) const {
