@@ -95,6 +95,15 @@ class Rotation(FilesTest):
         for mode in modes:
             self.assertEqual(self.payloads_until(mode, wanted[-1]), wanted, mode)
 
+    def test_source_gives_no_warning_between_the_steps_of_a_rotation(self):
+        self.append("app.log", "A\n")
+        self.source("in", "app.log")
+        self.daemon.start()
+        self.payloads_until("in", "A")
+        (self.daemon.root / "app.log").rename(self.daemon.root / "app.log.1")
+        conditions = wait_for(lambda: self.daemon.status("in")["conditions"], "the missing file")
+        self.assertEqual([(each["code"], each["severity"]) for each in conditions], [("file.no_match", "info")])
+
     def test_source_reports_an_unread_archive_until_gzip_is_set(self):
         for key in ("behind", "current"):
             self.append(f"{key}/app.log", "A\n")

@@ -51,11 +51,12 @@ void Conditions::add_problems(const Listing& listing) {
   for (const auto& [path, table] : listing.tables) add({"file.unreadable", path, Severity::kError, table.problem(), table.cure()});
 }
 
-void Conditions::add_unmatched(const Listing& listing) {
+void Conditions::add_unmatched(const Listing& listing, bool follows_files) {
   for (const auto& [pattern, directory_exists] : listing.unmatched) {
     if (directory_exists) {
       // A pattern for rotated files has no match before the first rotation.
-      add({"file.no_match", pattern, listing.files.empty() ? Severity::kWarning : Severity::kInfo, "no file matches " + pattern,
+      add({"file.no_match", pattern, listing.files.empty() && !follows_files ? Severity::kWarning : Severity::kInfo,
+           "no file matches " + pattern,
            "Files are read as soon as they appear. If they exist, check `paths` and `exclude`; a directory needs a trailing /*."});
     } else {
       add({"file.no_match", pattern, Severity::kWarning,

@@ -22,7 +22,8 @@ class Conditions {
   void add_read_error(const TrackedFile& file);
   void add_unreadable(const std::string& path, const std::string& reason);
   void add_problems(const Listing& listing);
-  void add_unmatched(const Listing& listing);
+  // `follows_files`: the source still has files open, as between the two steps of a rotation.
+  void add_unmatched(const Listing& listing, bool follows_files = false);
   void add_partial_line(const TrackedFile& file, const TailOptions& options);
 
   [[nodiscard]] std::vector<Condition> list() const;

@@ -504,7 +504,7 @@ void FileSet::order_by_plan() {
 void FileSet::collect_conditions() {
   Conditions& conditions = scan_.conditions;
   conditions.add_problems(scan_.listing);
-  if (options_.all == nullptr) conditions.add_unmatched(scan_.listing);
+  if (options_.all == nullptr) conditions.add_unmatched(scan_.listing, /*follows_files=*/!files_.empty());
   for (const auto& [id, skipped] : skipped_) {
     if (skipped.condition) conditions.add(*skipped.condition);
   }
