@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice status`, a connector's health in the commands, and `connector acknowledge`."""
 import json
+import re
 import unittest
 
 from tests.integration.python.job import python_connector, python_daemon
@@ -8,6 +9,7 @@ from tests.support.access import ADMIN, VIEWER, WRITER, add_http, add_limited_ke
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import ApiError, Daemon
+from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
 PLUGIN = '''
@@ -86,6 +88,13 @@ class Status(unittest.TestCase):
             daemon.write(file, valid)
             daemon.cli("reload")
             self.assertTrue(daemon.run_json("status")["ok"])
+
+    def test_a_connector_that_is_still_retrying_is_named_with_its_error(self):
+        sink = connector("out", "http_sink", "s/t", 'stall_after = "10m"', f'url = "http://127.0.0.1:{reserve_port()}"')
+        daemon = self.enterContext(Daemon(BUILD, {"out": sink})).start()
+        daemon.post("topics", name="s/t")
+        daemon.command("produce", "s/t", stdin="{}")
+        wait_for(lambda: re.search(r"out \(waiting\): .*\[http\.", daemon.cli("status")), "the sink's error")
 
     def test_hundreds_of_problems_fit_one_screen_and_json_has_them_all(self):
         files = {f"bad{number}": connector(f"bad{number}", "null_sink", "s/t", f"misspelt{number} = 1") for number in range(300)}

@@ -121,11 +121,15 @@ json::object connectors_status(const json::array& rows) {
   std::map<pipeline::Health, std::size_t> counts;
   json::array failing;
   json::array warnings;
+  json::array retrying;
   for (const json::value& row : rows) {
     const pipeline::HealthReport report = reported_health(row);
     counts[report.health] += 1;
-    if (!needs_attention(report.health)) continue;
-    (report.health == pipeline::Health::kFailing ? failing : warnings)
+    const bool retries = report.health == pipeline::Health::kWaiting && !report.code.empty();
+    if (!needs_attention(report.health) && !retries) continue;
+    (retries                                       ? retrying
+     : report.health == pipeline::Health::kFailing ? failing
+                                                   : warnings)
         .push_back(json::object{{"key", value_field(row, "key")},
                                 {"node", value_field(row, "node")},
                                 {"health", to_string(report.health)},
@@ -138,6 +142,7 @@ json::object connectors_status(const json::array& rows) {
   out["total"] = rows.size();
   for (const pipeline::Health health : pipeline::kHealths) out[to_string(health)] = counts[health];
   out["need_attention"] = std::move(failing);
+  out["retrying"] = std::move(retrying);
   return out;
 }
 

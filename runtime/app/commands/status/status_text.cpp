@@ -151,8 +151,10 @@ std::string status_text(const json::value& report) {
   if (const json::array& letters = array_field(report, "dead_letters"); !letters.empty())
     fields.emplace_back("dead letters", status_dead_letters_text(letters));
   add_status_listeners(array_field(report, "nodes"), fields);
+  json::array listed = array_field(connectors, "need_attention");
+  std::ranges::copy(array_field(connectors, "retrying"), std::back_inserter(listed));
   return status_headline(report) + "\n" + status_nodes_text(report) + "\n" + describe(fields) +
-         status_problems_text(array_field(report, "problems")) + status_connectors_text(array_field(connectors, "need_attention"));
+         status_problems_text(array_field(report, "problems")) + status_connectors_text(listed);
 }
 
 }  // namespace sluice::app
