@@ -104,7 +104,8 @@ Result<void> StagedTable::check_may_fill() {
                   .with("hint", options.new_files
                                     ? "Sluice does not know which files they came from. Pass --append to add all files to them, "
                                       "--upsert to update them by key, or load all files once with --replace."
-                                    : "Pass --append to add the rows, --upsert to update them by key, or --replace."));
+                                    : "Pass --append to add the rows, --new-files to add only the files that are not loaded yet, "
+                                      "or --upsert to update rows by key."));
 }
 
 Result<std::string> StagedTable::status() {
