@@ -7,11 +7,16 @@ help(sluice.mock_api) describes its other kinds of paging, its logins and its fa
 import sys
 import threading
 
-from sluice.mock_api import MockApi
+from sluice.mock_api import MockApi, Request, Response
 
 
 class Api(MockApi):
-    """Override `route` to imitate your own API."""
+    def route(self, request: Request) -> Response:
+        """Change this example to imitate your own API. The tests put their items into `self.items`, with rising ids."""
+        if request.path == "/orders":
+            later = [item for item in self.items if item["id"] > int(request.query.get("since", 0))]
+            return Response(body={"orders": later[:int(request.query.get("count", 100))]})
+        return super().route(request)
 
 
 if __name__ == "__main__":
