@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A client for a web API, with its login, its request limit and Retry-After. It needs httpx: `pip install 'sluice-sdk[http]'`."""
+"""A client for a web API, with its login, its request limit and Retry-After. It needs httpx: `pip install httpx`."""
 import re
 import threading
 import time

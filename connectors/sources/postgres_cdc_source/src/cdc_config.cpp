@@ -40,7 +40,8 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional<std::vector<std::string>>("sink_schemas", &CdcConfig::sink_schemas, {},
                                        "Schemas that the job's sinks write, possibly in this database. A job file derives it.");
   b.optional("publication", &CdcConfig::publication, "", "Publication name. Defaults to `sluice_` plus the connector key.");
-  b.optional("slot", &CdcConfig::slot, "", "Replication slot name, with the same default. Changing it starts over with a new snapshot.");
+  b.optional("slot", &CdcConfig::slot, "",
+             "Replication slot name. Defaults to `sluice_` plus the connector key. Changing it starts over with a new snapshot.");
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");
   b.optional("trim_padding", &CdcConfig::trim_padding, false, cdc::kTrimPaddingDescription);
   b.optional("jobs", &CdcConfig::jobs, 2, {1, 16},
