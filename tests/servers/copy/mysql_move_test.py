@@ -99,7 +99,8 @@ class IntoMariadb(FromPostgres, MysqlMoveCase):
     def test_a_nul_character_names_its_row_and_a_cure(self):
         self.my(r"CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'a'), (4242, 'a\0b')")
         self.assertRegex(self.finish(self.start(self.url, NEW, "--with-schema"), 1)[1], "(?s)row with id = 4242.*--destination-option replace_nul=")
-        self.copy(self.url, NEW, "--with-schema", "--destination-option", "replace_nul=true")
+        # The failed move may have written the first row.
+        self.copy(self.url, NEW, "--with-schema", "--replace", "--destination-option", "replace_nul=true")
         self.assertEqual(self.new("SELECT v FROM t ORDER BY id"), "a\na\u2400b")
 
     def test_only_unique_columns_that_ignore_case_are_listed_and_their_option_works(self):
@@ -166,7 +167,7 @@ class LowerCaseNames(FromPostgres, MysqlMoveCase):
         self.assertEqual(self.my("SELECT * FROM items ORDER BY id"), "1|10115\n2|6\n3|7")
         self.write("Items.csv", "id,zip\n1,01067\n")
         self.copy("Items.csv", self.url, "--replace")
-        self.assertEqual((self.my("SHOW TABLES"), self.my("SELECT * FROM items")), ("items", "1|01067"))
+        self.assertEqual((self.my("SHOW TABLES"), self.my("SELECT * FROM items")), ("items\nsluice_load_files", "1|01067"))
 
 
 if __name__ == "__main__":
