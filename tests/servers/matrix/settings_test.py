@@ -20,7 +20,7 @@ from tests.support.connector_files import job_section
 SOURCES, SINKS = (sorted(path.parent.name for path in SOURCE.glob(f"connectors/{kind}/*/README.md")) for kind in ("sources", "sinks"))
 ADDRESSES = {"address", "brokers", "bucket", "command", "connection", "database", "directory", "host", "namespace", "path", "port", "s3", "url",
              "username"}
-WHAT_TO_READ = {"cursor_columns", "key", "paths", "stream", "table", "topics"}
+WHAT_TO_READ = {"cursor_columns", "index", "key", "measurement", "paths", "stream", "table", "topics"}
 
 
 def sluice(*words):
@@ -92,20 +92,29 @@ class EveryPair(Case):
         bare = folder / "data.toml"
         # `init` names the format of its example file, records.ndjson.
         bare.write_text("edition = 3\n" + bare_end(source) + (bare_end(sink, format="ndjson") if sink == "file_sink" else bare_end(sink)))
-        done = sluice(*init, "--dir", folder / "files", "--topic", "data/records" if "topics" in declaration(source) else "data/data")
-        if done.returncode != 0:
-            self.assertIn("accepts only", done.stdout + done.stderr)
-            self.assertIn("accepts only", sluice("check", bare).stdout)
+        job = sluice(*init, "--dir", folder / "job", "--job", "data")
+        if job.returncode != 0:
+            for refused in job, sluice(*init, "--dir", folder / "files"), sluice("check", bare):
+                self.assertNotEqual(refused.returncode, 0)
+                self.assertIn("accepts only", refused.stdout + refused.stderr)
             return
         expected = self.expand(bare)
-        self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
         self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+        is_mongodb_mirror = source == "mongodb_source" and expected[0]["plugin_config"].get("envelope") == "sluice"
+        declared = declaration(source)["variants"]["mongodb_tables"] if is_mongodb_mirror else declaration(source)
+        done = sluice(*init, "--dir", folder / "files", "--topic", "data/records" if "topics" in declared else "data/data")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         # Only a job file knows all its sinks, and so frees delivered records of every kind.
-        if declaration(source).get("produces") != "changes":
+        if declared.get("produces") != "changes":
             del expected[0]["streams"][0]["retention"], expected[0]["streams"][0]["segment_bytes"]
         # The connector files of these sinks keep their released table names.
-        if name := {"iceberg_sink": "table", "mongodb_sink": "collection"}.get(sink):
+        if name := {"iceberg_sink": "table", "mongodb_sink": None if is_mongodb_mirror else "collection"}.get(sink):
             self.assertEqual(expected[1]["plugin_config"].pop(name), "{plain_name}")
+        # Only a job file captures every schema.
+        if source == "postgres_cdc_source":
+            settings = expected[0]["plugin_config"]
+            self.assertEqual((settings["tables"], settings.pop("skip_foreign_schemas")), (["*.*"], True))
+            settings["tables"] = ["public.*"]
         self.assertEqual(without_events(self.expand(folder / "files/sluice.toml")), without_events(expected))
 
     def test_init_writes_what_a_bare_job_file_resolves_to(self):
