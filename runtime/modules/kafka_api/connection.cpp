@@ -261,7 +261,10 @@ void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes
 
 void Connection::apply(const SaslSession::Step& step) {
   failure_ = step.failure;
-  if (step.key != nullptr) caller_ = std::make_shared<const Caller>(Caller{*step.key, caller_->peer, caller_->local, caller_->port});
+  if (step.key == nullptr) return;
+  Caller caller = *caller_;
+  caller.key = *step.key;
+  caller_ = std::make_shared<const Caller>(std::move(caller));
 }
 
 Connection::Slot* Connection::find_slot(std::uint64_t number) {

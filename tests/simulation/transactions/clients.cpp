@@ -51,16 +51,30 @@ void Producer::after(Ms delay, Scene::Task task) {
 template <typename Parameter, typename T>
 void Producer::ask(void (TransactionTable::*method)(Parameter, kafka_api::GroupReply<T>), const std::remove_cvref_t<Parameter>& call,
                    std::type_identity_t<std::function<void(const T&)>> then) {
-  const auto serve = [this, method, call, term = coordinator_, request = finished_requests_](const Scene::Reply<T>& reply) {
-    // Within one epoch, the protocol cannot tell a late request from one of the next transaction. docs/reference/kafka-api.md says so.
-    const bool is_ambiguous = request != finished_requests_ && call.caller.producer == identity_;
-    if (term->table() == nullptr || is_ambiguous) return reply({.error = GroupError::kNotCoordinator});
-    if (term->is_deposed()) scene_.count("requests to a deposed coordinator");
-    (term->table()->*method)(call, reply);
+  const std::size_t node = coordinator_->node();
+  std::optional<Clock::Monotonic>& connection = connections_.at(node).at(std::same_as<Parameter, kafka_api::TransactionCommitCall> ? 1 : 0);
+  if (!connection) connection = scene_.clock.monotonic();
+  auto sent = call;
+  sent.caller.connected_at = scene_.breaks(BrokenRule::kOlderConnectionsClose) ? Clock::Monotonic::max() : *connection;
+  const auto deliver = [this, method, sent, node](const Scene::Reply<T>& reply) {
+    CoordinatorTerm& term = cluster_.coordinators.on_node(node);
+    if (term.table() == nullptr) return reply({.error = GroupError::kNotCoordinator});
+    if (term.is_deposed()) scene_.count("requests to a deposed coordinator");
+    (term.table()->*method)(sent, reply);
   };
-  scene_.call<T>(serve, [this, method, call, then = std::move(then)](const std::optional<T>& result) {
+  const auto serve = [this, deliver, producer = identity_, request = finished_requests_](const Scene::Reply<T>& reply) {
+    if (request == finished_requests_ || producer != identity_) return deliver(reply);
+    scene_.count("requests that arrive after their repeat");
+    if (!scene_.fault("elections just before such a request", 50)) return deliver(reply);
+    cluster_.coordinators.elect();
+    scene_.after(Ms(51), [deliver, reply] { deliver(reply); });
+  };
+  scene_.call<T>(serve, [this, method, call, &connection, then = std::move(then)](const std::optional<T>& result) {
     if (is_stopped_) return;
-    const GroupError error = result ? result->error : GroupError::kNotCoordinator;
+    if (result && result->error == GroupError::kStaleConnection) scene_.count("connections in use that the coordinator closes");
+    const bool is_closed = !result || result->error == GroupError::kStaleConnection;
+    if (is_closed) connection.reset();
+    const GroupError error = is_closed ? GroupError::kNotCoordinator : result->error;
     if (error == GroupError::kNotCoordinator || error == GroupError::kConcurrentTransactions) {
       if (error == GroupError::kConcurrentTransactions) scene_.count("CONCURRENT_TRANSACTIONS");
       if (error == GroupError::kNotCoordinator) coordinator_ = &cluster_.coordinators.newest();
@@ -200,7 +214,6 @@ void Reader::read() {
   PartitionMachine& machine = cluster_.machines.at(partition_);
   if (!machine.is_up()) return scene.after(Ms(100), [this] { read(); });
   const partition::PartitionState& state = *machine.state();
-  position_ = std::max(position_, state.floor_offset());
   if (position_ == state.stable_offset() && position_ < state.next_offset()) scene.count("reads that wait for an open transaction");
   if (position_ < state.prefix().end) scene.count("reads of a compacted prefix");
   if (!state.transactions().aborted().blocks_in({position_, position_.next()}).empty()) scene.count("reads that need an aborted block");
@@ -219,7 +232,8 @@ void Reader::on_read(Result<node::ReadOutcome> outcome) {
   const auto result = outcome ? client::to_read_result({.from = position_}, *std::move(outcome), decoder_) : fail(outcome.error());
   if (!result) {
     const bool is_trimmed = result.error().is(node::Errc::kOutOfRange) && position_ < machine.state()->floor_offset();
-    if (!is_trimmed) scene.violate(Violation::Kind::kUnexpected, result.error().to_string());
+    if (!is_trimmed) return scene.violate(Violation::Kind::kUnexpected, result.error().to_string());
+    position_ = machine.state()->floor_offset();
     return;
   }
   // A power loss may take an unsynced trim or plain record.

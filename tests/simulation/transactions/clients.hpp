@@ -57,6 +57,8 @@ class Producer {
   Scene& scene_;
   const std::size_t transactional_id_;
   CoordinatorTerm* coordinator_;
+  // When the open connections to each node were made. Like librdkafka, the producer has a second one for TxnOffsetCommit.
+  std::array<std::array<std::optional<Clock::Monotonic>, 2>, kCoordinatorNodes> connections_{};
   kafka_api::ProducerIdentity identity_;
   std::array<std::int32_t, kPartitions> sequences_{};
   std::uint64_t finished_requests_ = 0;

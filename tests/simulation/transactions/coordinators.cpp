@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/simulation/transactions/coordinators.hpp"
 
+#include <algorithm>
+
 namespace sluice::sim::transactions {
 namespace {
 
@@ -28,7 +30,8 @@ void CoordinatorTerm::load() {
   kafka_api::GroupLimits limits;
   limits.transaction_grace = Ms(500);
   limits.transaction_wait = Ms(400);
-  table_ = std::make_unique<kafka_api::TransactionTable>(std::move(loaded), U128{cluster_, 0}, limits, scene_.random, now());
+  const Clock::Monotonic loaded_at = scene_.breaks(BrokenRule::kConnectionsOfEarlierTermsClose) ? Clock::Monotonic() : now().monotonic;
+  table_ = std::make_unique<kafka_api::TransactionTable>(std::move(loaded), U128{cluster_, 0}, limits, scene_.random, now(), loaded_at);
   tick();
 }
 
@@ -135,6 +138,10 @@ void CoordinatorTerm::find_open(std::size_t partition) {
     if (!open || !*open) return after(scene_.up_to(300), [this, partition] { find_open(partition); });
     after(scene_.up_to(200), [this, partition, refs = **std::move(open)] { table()->sweep(ref_of(partition), refs); });
   });
+}
+
+CoordinatorTerm& Coordinators::on_node(std::size_t node) {
+  return *std::ranges::find(terms_.rbegin(), terms_.rend(), node, &CoordinatorTerm::node);
 }
 
 void Coordinators::elect() {

@@ -31,6 +31,7 @@ class CoordinatorTerm {
   void resign();
   [[nodiscard]] bool is_deposed() const { return is_deposed_; }
   [[nodiscard]] std::uint64_t cluster() const { return cluster_; }
+  [[nodiscard]] std::size_t node() const { return node_; }
 
   // Returns null unless the term is serving. The term then replicates whatever the caller does to the table.
   [[nodiscard]] kafka_api::TransactionTable* table();
@@ -53,6 +54,7 @@ class CoordinatorTerm {
   Machines& machines_;
   CoordinatorLog& log_;
   const std::uint64_t cluster_ = scene_.cluster;
+  const std::size_t node_ = scene_.random.below(kCoordinatorNodes);
   std::unique_ptr<kafka_api::TransactionTable> table_;
   std::optional<Output> appending_;
   Clock::Monotonic next_sweep_{};
@@ -67,6 +69,8 @@ class Coordinators {
 
   // The term that FindCoordinator names.
   [[nodiscard]] CoordinatorTerm& newest() { return terms_.back(); }
+  // The term that gets the requests to that node, which must have had a term.
+  [[nodiscard]] CoordinatorTerm& on_node(std::size_t node);
   [[nodiscard]] CoordinatorLog& log() { return log_; }
 
   // Starts a new term. The previous one may go on for seconds without knowing of it.

@@ -20,6 +20,7 @@ using Counts = std::map<std::string_view, std::uint64_t>;
 
 inline constexpr std::size_t kPartitions = 3;
 inline constexpr std::size_t kTransactionalIds = 3;
+inline constexpr std::size_t kCoordinatorNodes = 2;
 
 // A rule of docs/internals/transactions.md that the simulation's own wiring ignores.
 enum class BrokenRule : std::uint8_t {
@@ -30,6 +31,8 @@ enum class BrokenRule : std::uint8_t {
   kBackupAbortsLaterCommits,
   kBackupCutsDecisionsBeforeRecords,
   kCoordinatorSweeps,
+  kOlderConnectionsClose,
+  kConnectionsOfEarlierTermsClose,
 };
 
 struct Violation {

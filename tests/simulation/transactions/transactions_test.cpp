@@ -44,6 +44,8 @@ TEST(Transactions, MeetEveryFaultAndOutcome) {
                            "trims into an open transaction",
                            "requests that time out",
                            "requests to a deposed coordinator",
+                           "requests that arrive after their repeat",
+                           "connections in use that the coordinator closes",
                            "appends of a deposed coordinator",
                            "steps of a deposed coordinator",
                            "appends with an unknown outcome",
@@ -87,7 +89,9 @@ INSTANTIATE_TEST_SUITE_P(
                       Breach{"OffsetsJoinTheDecision", BrokenRule::kOffsetsJoinTheDecision, Violation::Kind::kTorn},
                       Breach{"BackupAbortsLaterCommits", BrokenRule::kBackupAbortsLaterCommits, Violation::Kind::kTorn},
                       Breach{"BackupCutsDecisionsBeforeRecords", BrokenRule::kBackupCutsDecisionsBeforeRecords, Violation::Kind::kTorn},
-                      Breach{"CoordinatorSweeps", BrokenRule::kCoordinatorSweeps, Violation::Kind::kStuck}),
+                      Breach{"CoordinatorSweeps", BrokenRule::kCoordinatorSweeps, Violation::Kind::kStuck},
+                      Breach{"OlderConnectionsClose", BrokenRule::kOlderConnectionsClose, Violation::Kind::kAbortedRead},
+                      Breach{"ConnectionsOfEarlierTermsClose", BrokenRule::kConnectionsOfEarlierTermsClose, Violation::Kind::kAbortedRead}),
     ::testing::PrintToStringParamName());
 
 TEST_P(BrokenTransactionRule, FailsTheSimulation) {

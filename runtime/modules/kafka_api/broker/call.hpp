@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "core/base/clock.hpp"
 #include "runtime/api/http/access/api_keys.hpp"
 #include "runtime/modules/kafka_api/protocol/wire.hpp"
 
@@ -42,6 +43,7 @@ struct Caller {
   Endpoint peer{};
   Endpoint local{};  // the address that the client connected to; with TLS, the host may be a name in the certificate
   std::shared_ptr<const Port> port = std::make_shared<const Port>();
+  Clock::Monotonic connected_at = system_clock().monotonic();  // before the first response on this connection
 
   [[nodiscard]] bool may(http::Role role, std::string_view stream) const { return key.role >= role && key.may_use(stream); }
 };

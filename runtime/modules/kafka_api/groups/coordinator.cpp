@@ -164,7 +164,8 @@ Result<void> GroupCoordinator::serve(const GroupLog::Term& term, StepSender& sen
   logging::Logger().info("this node coordinates the consumer groups; loaded {} group(s) and {} transactional id(s)", stored.groups.size(),
                          stored.transactions.size());
   TermClock clock;
-  auto table = std::make_unique<TransactionTable>(std::move(stored), leader_.cluster_id(), limits_, system_random(), clock.now());
+  auto table = std::make_unique<TransactionTable>(std::move(stored), leader_.cluster_id(), limits_, system_random(), clock.now(),
+                                                  system_clock().monotonic());
   {
     const std::lock_guard lock(mutex_);
     table_ = std::move(table);

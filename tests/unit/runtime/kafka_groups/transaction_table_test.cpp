@@ -23,7 +23,9 @@ class TransactionTableTest : public ::testing::Test {
       loaded.replay(Offset(i), log[i].key, log[i].value ? std::optional<Bytes>(*log[i].value) : std::nullopt).value();
     return loaded;
   }
-  void load(U128 cluster_id = kCluster) { table = std::make_unique<TransactionTable>(replay(), cluster_id, limits, random, now); }
+  void load(U128 cluster_id = kCluster) {
+    table = std::make_unique<TransactionTable>(replay(), cluster_id, limits, random, now, loaded_at);
+  }
   void flush() {
     do {
       TransactionTable::Output output = table->take_output();
@@ -73,6 +75,7 @@ class TransactionTableTest : public ::testing::Test {
   GroupLimits limits;
   SeededRandom random{1};
   GroupTime now{.wall = TimestampUs(1'700'000'000'000'000)};
+  Clock::Monotonic loaded_at{};
   std::vector<GroupRecord> log;
   std::vector<partition::PartitionOp> steps;
   bool partitions_respond = true;
@@ -130,6 +133,39 @@ TEST_F(TransactionTableTest, ARepeatedRequestForAnEpochGetsTheSameOneAndAbortsNo
   EXPECT_EQ(end(true), kNone);
   restart();
   EXPECT_EQ(init(before).error, kProducerFenced);
+}
+
+TEST_F(TransactionTableTest, ADelayedRequestDoesNotActOnTheNextTransaction) {
+  restart();
+  add_partition();
+  const TransactionCaller delayed = caller;
+  caller.connected_at = 1s;
+  ASSERT_EQ(end(true), kNone);
+  EXPECT_EQ(run(&TransactionTable::extend, {.caller = delayed, .group = "g"}).error, kStaleConnection);
+  add_group();
+  ASSERT_EQ(commit_offset(9), kNone);
+  EXPECT_EQ(run(&TransactionTable::commit_offsets, {delayed, commit_of(5)}).error, kStaleConnection);
+  EXPECT_EQ(run(&TransactionTable::end, {delayed, true}).error, kStaleConnection);
+  EXPECT_EQ(end(false), kNone);
+}
+
+TEST_F(TransactionTableTest, OffsetsMayUseAnOlderConnectionThanTheirTransaction) {
+  restart();
+  const TransactionCaller older = caller;
+  caller.connected_at = 1s;
+  add_group();
+  EXPECT_EQ(run(&TransactionTable::commit_offsets, {older, commit_of(5)}).error, kNone);
+}
+
+TEST_F(TransactionTableTest, ANewCoordinatorAcceptsAnEarlierConnectionOnlyForANewEpoch) {
+  restart();
+  add_partition();
+  loaded_at = 1s;
+  load();
+  flush();
+  EXPECT_EQ(end(true), kStaleConnection);
+  restart(/*is_running=*/true);
+  EXPECT_EQ(add_partition(), kNone);
 }
 
 TEST_F(TransactionTableTest, AnExhaustedEpochGetsANewProducerId) {

@@ -13,15 +13,17 @@ namespace sluice::kafka_api {
 
 [[nodiscard]] inline TransactionCaller transaction_caller(const Caller& caller, const std::string& transactional_id,
                                                           ProducerIdentity producer) {
-  return {transactional_id, scope_of(caller), producer};
+  return {transactional_id, scope_of(caller), producer, caller.connected_at};
 }
 
-// Calls the coordinator, unless the caller's key may not write.
+// Calls the coordinator, unless the caller's key may not write. `reply` must own the request, because dropping it closes the connection.
 template <typename Parameter, typename T>
 void call_as_writer(GroupCoordinator& coordinator, const Caller& caller, void (TransactionTable::*method)(Parameter, GroupReply<T>),
                     std::remove_cvref_t<Parameter> argument, std::type_identity_t<GroupReply<T>> reply) {
   if (!may_write(caller)) return reply(T{.error = GroupError::kTransactionalIdAuthorizationFailed});
-  coordinator.call(method, std::move(argument), std::move(reply));
+  coordinator.call(method, std::move(argument), [reply = std::move(reply)](T result) mutable {
+    if (result.error != GroupError::kStaleConnection) reply(std::move(result));
+  });
 }
 
 // Whether a recent catalog has the partition. It can still list a topic that has been recreated.

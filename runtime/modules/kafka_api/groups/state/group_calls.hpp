@@ -12,6 +12,7 @@ namespace sluice::kafka_api {
 
 // The values are Kafka's error codes.
 enum class GroupError : std::int16_t {
+  kStaleConnection = -2,  // not a code of Kafka: the connection closes without a response
   kNone = 0,
   kOffsetMetadataTooLarge = 12,
   kLoadInProgress = 14,

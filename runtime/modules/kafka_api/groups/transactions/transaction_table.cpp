@@ -41,12 +41,15 @@ std::vector<TransactionStep> TransactionTable::Output::take_steps(Offset end) {
   return out;
 }
 
-TransactionTable::TransactionTable(LoadedCoordinator loaded, U128 cluster_id, const GroupLimits& limits, Random& random, GroupTime now)
+TransactionTable::TransactionTable(LoadedCoordinator loaded, U128 cluster_id, const GroupLimits& limits, Random& random, GroupTime now,
+                                   Clock::Monotonic loaded_at)
     : groups_(std::move(loaded.groups), limits, random, now), context_(groups_.context()), cluster_id_(cluster_id) {
   groups_.set_pending(*this);
   while (!loaded.transactions.empty()) {
     auto next = loaded.transactions.extract(loaded.transactions.begin());
-    const auto at = transactions_.emplace_hint(transactions_.end(), std::move(next.key()), std::move(next.mapped().stored));
+    // An earlier coordinator may have served the repeat of any request on an earlier connection.
+    KnownTransaction known{std::move(next.mapped().stored), {loaded_at, loaded_at}};
+    const auto at = transactions_.emplace_hint(transactions_.end(), std::move(next.key()), std::move(known));
     bytes_ += transaction_bytes(at->first, at->second);
     if (at->second.state == TransactionState::kOngoing || at->second.is_preparing()) resume(at, next.mapped().record);
   }
@@ -72,13 +75,16 @@ TransactionTable::Lookup TransactionTable::find(const TransactionCaller& caller,
   return {caller.scope.covers(at->second.scope) ? GroupError::kNone : GroupError::kTransactionalIdAuthorizationFailed, at};
 }
 
-TransactionTable::Lookup TransactionTable::find_current(const TransactionCaller& caller) {
+TransactionTable::Lookup TransactionTable::find_current(const TransactionCaller& caller, Clock::Monotonic Connections::* oldest) {
   const auto [error, at] = find(caller, GroupError::kInvalidProducerIdMapping);
   if (error != GroupError::kNone) return {error, at};
   if (at->second.producer.id != caller.producer.id) return {GroupError::kInvalidProducerIdMapping, at};
   const bool is_current =
       at->second.producer == caller.producer && caller.producer.epoch < kFencingEpochMax && at->second.cluster_id == cluster_id_;
-  return {is_current ? GroupError::kNone : GroupError::kProducerFenced, at};
+  if (!is_current) return {GroupError::kProducerFenced, at};
+  if (caller.connected_at < at->second.connections.*oldest) return {GroupError::kStaleConnection, at};
+  at->second.connections.*oldest = caller.connected_at;
+  return {GroupError::kNone, at};
 }
 
 // Only a new id can exceed the total, so the producers that exist can always go on.
@@ -91,7 +97,8 @@ GroupError TransactionTable::check_size(const std::string& id, const StoredTrans
 void TransactionTable::store(Transactions::iterator at, StoredTransaction next) {
   bytes_ = bytes_ - transaction_bytes(at->first, at->second) + transaction_bytes(at->first, next);
   next.updated_at = context_.now.wall;
-  at->second = std::move(next);
+  const bool is_same_producer = next.producer == at->second.producer;  // no request of a new epoch can be delayed yet
+  at->second = {std::move(next), is_same_producer ? at->second.connections : Connections{}};
   completed_.erase(at->first);
   dirty_.insert(at->first);
 }
@@ -170,14 +177,14 @@ void TransactionTable::extend(const ExtendTransactionCall& call, GroupReply<Grou
 
   if (starts) active_[at->first].deadline = context_.now.monotonic + next.timeout;
   if (call.group) ids_by_group_[*call.group].insert(at->first);
-  if (next != at->second) store(at, std::move(next));
+  if (const StoredTransaction& before = at->second; next != before) store(at, std::move(next));
   for (const client::PartitionRef partition : added) send_begin(at, partition);
   if (call.partitions.empty()) return context_.outbox.add(std::move(reply), GroupStatus{});
   reply_after_steps(at->first, !added.empty(), std::move(reply));
 }
 
 void TransactionTable::commit_offsets(TransactionCommitCall call, GroupReply<GroupBatchStatus> reply) {
-  auto [error, at] = find_current(call.caller);
+  auto [error, at] = find_current(call.caller, &Connections::of_offsets);
   const std::string& group = call.commit.from.caller.group;
   if (error == GroupError::kProducerFenced) error = GroupError::kInvalidProducerEpoch;  // no version of the request has the newer code
   if (error == GroupError::kNone && !at->second.offsets.contains(group)) error = GroupError::kInvalidTransactionState;

@@ -30,8 +30,10 @@ class TransactionTable final : private PendingOffsets {
     std::vector<Step> steps_;
   };
 
-  // Repeats the steps of unfinished transactions. Those that were open in a cluster with another id are aborted.
-  TransactionTable(LoadedCoordinator loaded, U128 cluster_id, const GroupLimits& limits, Random& random, GroupTime now);
+  // Repeats the steps of unfinished transactions. Those that were open in a cluster with another id are aborted. `loaded_at` is the end of
+  // the load, on the clock of TransactionCaller::connected_at.
+  TransactionTable(LoadedCoordinator loaded, U128 cluster_id, const GroupLimits& limits, Random& random, GroupTime now,
+                   Clock::Monotonic loaded_at = {});
 
   [[nodiscard]] GroupTable& groups() { return groups_; }
 
@@ -61,7 +63,16 @@ class TransactionTable final : private PendingOffsets {
   [[nodiscard]] GroupOutbox abandon();
 
  private:
-  using Transactions = std::map<std::string, StoredTransaction>;
+  // A client repeats a request only on a newer connection. So a request on an older one may be a delayed copy, which would act on the
+  // producer's next transaction. These are the oldest connections that are still accepted; they are not stored.
+  struct Connections {
+    Clock::Monotonic of_transactions{};
+    Clock::Monotonic of_offsets{};  // TxnOffsetCommit goes to the group's coordinator, for which some clients keep another connection
+  };
+  struct KnownTransaction : StoredTransaction {
+    Connections connections{};
+  };
+  using Transactions = std::map<std::string, KnownTransaction>;
   struct Lookup {
     GroupError error = GroupError::kNone;
     Transactions::iterator at{};
@@ -83,9 +94,10 @@ class TransactionTable final : private PendingOffsets {
   void supersede(const std::string& group, const OffsetKey& key, const CommittedOffset* value) override;
 
   void resume(Transactions::iterator at, Offset record);
-  // Both make the next output confirm the leadership. The second also checks the caller's producer id and epoch.
+  // Both make the next output confirm the leadership. The second also checks the caller's producer id, epoch and connection.
   [[nodiscard]] Lookup find(const TransactionCaller& caller, GroupError if_missing);
-  [[nodiscard]] Lookup find_current(const TransactionCaller& caller);
+  [[nodiscard]] Lookup find_current(const TransactionCaller& caller,
+                                    Clock::Monotonic Connections::* oldest = &Connections::of_transactions);
   [[nodiscard]] GroupError check_size(const std::string& id, const StoredTransaction* before, const StoredTransaction& after) const;
   void store(Transactions::iterator at, StoredTransaction next);
   [[nodiscard]] ProducerIdentity next_producer(const StoredTransaction& stored);

@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "core/base/clock.hpp"
 #include "core/partition/op.hpp"
 #include "runtime/modules/kafka_api/groups/state/group_calls.hpp"
 
@@ -58,6 +59,7 @@ struct TransactionCaller {
   std::string transactional_id{};
   StreamScope scope{};
   ProducerIdentity producer{};
+  Clock::Monotonic connected_at{};  // orders the connections of this node
 };
 
 // `caller.producer` is set if a running producer wants a new epoch.
