@@ -244,7 +244,8 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
   CLI::App* dump = add_command(*log, line, "dump", "Print the entries of a segment, a partition or a data directory",
                                [&dumping](const Console& console) { return log_dump(console, dumping); });
   dump->add_option("PATH", dumping.path, "A data directory, a partition directory or a segment file")->required();
-  CLI::Option* records = dump->add_flag("--records", dumping.records, "Print records, one per line, in the format that `produce` reads");
+  CLI::Option* records =
+      dump->add_flag("--records", dumping.records, "Print committed records, one per line, in the format that `produce` reads");
   dump->add_option("--offset", dumping.from_offset, "First offset to print")->needs(records);
   CLI::App* verify = add_command(*log, line, "verify", "Verify checksums and report what recovery would do; changes nothing",
                                  [&judging](const Console& console) { return log_verify(console, judging); });

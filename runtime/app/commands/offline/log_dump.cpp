@@ -17,6 +17,7 @@
 #include "core/partition/compacted_prefix.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/record_json.hpp"
+#include "runtime/app/commands/offline/dumped_transactions.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/table.hpp"
@@ -118,28 +119,47 @@ void print_segment(const Console& console, const fs::path& file, const log::Dump
   console.print(json::serialize(out) + "\n");
 }
 
-// Visits the partition ops in the given segments. The dump itself reports unreadable files.
-void visit_ops(std::span<const fs::path> segments, const std::function<void(const entry::EntryView&)>& visit) {
+// The dump itself reports unreadable files.
+void visit_entries(std::span<const fs::path> segments, const std::function<void(const entry::EntryView&)>& visit) {
   for (const fs::path& file : segments) {
     std::ignore = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
-      if (dumped.view.header().kind == entry::EntryKind::kPartitionOp) visit(dumped.view);
+      visit(dumped.view);
       return true;
     });
   }
 }
 
-// Prints the records that survived a partition's last compaction, which precede its batches in offset order. Advances `from` past them.
-Result<void> print_compacted(const Console& console, std::span<const fs::path> segments, Offset& from) {
+// What the first pass over a partition's segments finds.
+struct SegmentSurvey {
   partition::CompactedPrefix prefix;
-  visit_ops(segments, [&](const entry::EntryView& op) {
-    if (!partition::is_op(op.body(), partition::CompactionOp::kPublish)) return;
-    if (auto publish = partition::decode_publish(op.body())) prefix = std::move(publish->prefix);
+  DumpedTransactions transactions;
+};
+
+SegmentSurvey survey_segments(std::span<const fs::path> segments) {
+  SegmentSurvey survey;
+  visit_entries(segments, [&](const entry::EntryView& view) {
+    survey.transactions.add(view);
+    if (view.header().kind != entry::EntryKind::kPartitionOp || !partition::is_op(view.body(), partition::CompactionOp::kPublish)) return;
+    if (auto publish = partition::decode_publish(view.body())) survey.prefix = std::move(publish->prefix);
   });
+  if (!survey.transactions.has_open_records()) return survey;
+  // The dump of a single file needs the ends in the files after it.
+  const fs::path last = fs::absolute(segments.back());
+  for (const fs::path& file : segments_under(last.parent_path()).value_or(std::vector<fs::path>())) {
+    if (file > last && file.parent_path() == last.parent_path())
+      visit_entries({&file, 1}, [&](const entry::EntryView& view) { survey.transactions.add(view); });
+  }
+  return survey;
+}
+
+// Prints the records that survived a partition's last compaction, which precede its batches in offset order. Advances `from` past them.
+Result<void> print_compacted(const Console& console, std::span<const fs::path> segments, const partition::CompactedPrefix& prefix,
+                             Offset& from) {
   const auto blocks = prefix.blocks_from(from);
   const Offset first = std::exchange(from, std::max(from, prefix.end));
   if (blocks.empty()) return {};
   std::size_t printed = 0;
-  visit_ops(segments, [&](const entry::EntryView& op) {
+  visit_entries(segments, [&](const entry::EntryView& op) {
     if (!std::ranges::binary_search(blocks, op.header().op, {}, &partition::PrefixBlock::op)) return;
     const auto block = partition::decode_block(op.body());
     if (!block) return;
@@ -153,42 +173,62 @@ Result<void> print_compacted(const Console& console, std::span<const fs::path> s
                                            segments.front().parent_path().string(), blocks.size() - printed, blocks.size()));
 }
 
+// These two return false if they report corruption.
+bool print_entries(const Console& console, std::span<const fs::path> segments) {
+  bool sound = true;
+  for (const fs::path& file : segments) {
+    const auto result = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
+      print_entry(console, dumped);
+      return true;
+    });
+    if (result) print_segment(console, file, *result);
+    if (!result) console.report(result.error());
+    sound = sound && result && result->damage.empty();
+  }
+  return sound;
+}
+
+bool print_committed_records(const Console& console, std::span<const fs::path> segments, Offset from) {
+  bool sound = true;
+  const auto check = [&](const auto& result) {
+    if (!result) console.report(result.error());
+    sound = sound && result.has_value();
+  };
+  const SegmentSurvey survey = survey_segments(segments);
+  check(print_compacted(console, segments, survey.prefix, from));
+  std::uint64_t undecided = 0;
+  for (const fs::path& file : segments) {
+    const auto result = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
+      const DumpedTransactions::Outcome outcome = survey.transactions.outcome_of(dumped.view.header());
+      check(log::visit_records(dumped.view, from, [&](const RecordView& record) {
+        if (outcome == DumpedTransactions::Outcome::kCommitted) console.print(http::record_to_json(record) + "\n");
+        if (outcome == DumpedTransactions::Outcome::kUnknown) ++undecided;
+      }));
+      return true;
+    });
+    check(result);
+    if (!result || result->damage.empty()) continue;
+    sound = false;
+    console.warn(fmt::format("{}: verified to {} of {} bytes{}", file.string(), result->end, result->file_bytes, damage_of(*result)));
+  }
+  if (undecided != 0) {
+    console.warn(fmt::format("{}: left out {} record(s) of Kafka transactions that are open, or whose end is not readable",
+                             segments.front().parent_path().string(), undecided));
+  }
+  return sound;
+}
+
 }  // namespace
 
 Result<ExitCode> log_dump(const Console& console, const LogDump& dump) {
   SLUICE_TRY(const auto lock, lock_directory_of(dump.path));
   SLUICE_TRY(const auto segments, segments_under(dump.path));
   bool sound = true;
-  Offset from;
-  for (auto at = segments.begin(), directory_end = at; at != segments.end(); ++at) {
-    const fs::path& file = *at;
-    if (dump.records && at == directory_end) {
-      directory_end = std::find_if(at, segments.end(), [&](const fs::path& next) { return next.parent_path() != file.parent_path(); });
-      from = Offset(dump.from_offset);
-      const auto printed = print_compacted(console, {at, directory_end}, from);
-      if (!printed) console.report(printed.error());
-      sound = sound && printed.has_value();
-    }
-    auto result = log::dump_segment(storage::posix_storage(), file.string(), [&](const log::DumpedEntry& dumped) {
-      if (!dump.records) {
-        print_entry(console, dumped);
-        return true;
-      }
-      const auto printed =
-          log::visit_records(dumped.view, from, [&](const RecordView& record) { console.print(http::record_to_json(record) + "\n"); });
-      if (!printed) console.report(printed.error());
-      sound = sound && printed.has_value();
-      return true;
-    });
-    if (!result) {
-      sound = false;
-      console.report(result.error());
-      continue;
-    }
-    sound = sound && result->damage.empty();
-    if (!dump.records) print_segment(console, file, *result);
-    if (dump.records && !result->damage.empty())
-      console.warn(fmt::format("{}: verified to {} of {} bytes{}", file.string(), result->end, result->file_bytes, damage_of(*result)));
+  for (auto at = segments.begin(); at != segments.end();) {
+    const auto end = std::find_if(at, segments.end(), [&](const fs::path& next) { return next.parent_path() != at->parent_path(); });
+    const std::span<const fs::path> directory(std::exchange(at, end), end);
+    sound =
+        (dump.records ? print_committed_records(console, directory, Offset(dump.from_offset)) : print_entries(console, directory)) && sound;
   }
   return sound ? ExitCode::kOk : ExitCode::kFailure;
 }
