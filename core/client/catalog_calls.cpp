@@ -50,17 +50,17 @@ void fill_partition(PartitionInfo& info, Result<node::PartitionView> outcome) {
     return;
   }
   info.first_offset = outcome->first_offset;
-  info.next_offset = std::max(outcome->state->stable_offset(), info.first_offset);
+  info.next_offset = std::max(outcome->state->next_offset(), info.first_offset);
   if (const auto* open = outcome->state->transactions().oldest_open())
-    info.open_transaction = {open->transactional_id, open->since, outcome->state->next_offset()};
-  info.gaps = outcome->state->gaps();
+    info.open_transaction = {open->transactional_id, open->since, std::max(outcome->state->stable_offset(), info.first_offset)};
+  info.gaps = outcome->state->offsets_without_records();
   const partition::CompactedPrefix& prefix = outcome->state->prefix();
   const node::CompactionStatus& local = *outcome->compaction;
   info.compaction = {prefix.end, prefix.records_from(info.first_offset), prefix.passes, prefix.removed, local.progress, local.failures,
                      local.error};
   info.size_bytes = outcome->size_bytes;
   if (const auto held = node::held_offsets(*outcome->state); !held.empty()) {
-    const PartitionInfo uncompacted{.gaps = info.gaps};
+    const PartitionInfo uncompacted{.gaps = outcome->state->gaps()};
     const auto without_gaps = [&](Offset offset) { return Offset(uncompacted.records_between(Offset(0), offset)); };
     node::Retained stored{.whole = outcome->entries->sealed_segments(),
                           .size_bytes = info.size_bytes,

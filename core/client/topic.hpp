@@ -46,7 +46,7 @@ struct PartitionInfo {
   // with this error, and the fields below are 0.
   std::optional<Error> refused{};
   Offset first_offset{};  // earliest readable
-  Offset next_offset{};   // one past the newest committed message, or the first record of an open transaction
+  Offset next_offset{};   // the end of the log, which includes the records behind an open transaction
   std::uint64_t size_bytes = 0;
   // What the scrub of complete segments has done in this run.
   struct Scrub {
@@ -55,7 +55,7 @@ struct PartitionInfo {
     std::vector<Error> damage{};   // one for each damaged segment, with segment and position
   };
   Scrub scrub{};
-  std::vector<partition::OffsetRange> gaps{};  // offsets that hold no record, ascending
+  std::vector<partition::OffsetRange> gaps{};  // offsets that hold no record, or an aborted one; ascending
   struct Compaction {
     Offset end{};               // the offsets below it are compacted, and `gaps` does not list theirs
     std::uint64_t records = 0;  // between first_offset and `end`
@@ -89,13 +89,16 @@ struct PartitionInfo {
   };
   std::vector<Arrival> arrivals{};
 
-  // The Kafka transaction that holds readers at `next_offset`.
+  // The oldest open Kafka transaction that has records here.
   struct OpenTransaction {
     std::string transactional_id{};
     TimestampUs since{};
-    Offset log_end{};  // includes the records that wait
+    Offset first_offset{};  // of its records that are not deleted
   };
   std::optional<OpenTransaction> open_transaction{};
+
+  // Where reads stop, and where "latest" starts.
+  [[nodiscard]] Offset stable_offset() const { return open_transaction ? open_transaction->first_offset : next_offset; }
 
   // Null if the group has no hold.
   [[nodiscard]] const Hold* hold_of(std::string_view group) const {

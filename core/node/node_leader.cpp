@@ -18,6 +18,7 @@ OffsetBounds bounds_of(const PartitionView& view, partition::Isolation isolation
     }
   }
   const partition::TransactionIndex& transactions = view.state->transactions();
+  transactions.hidden().merge_into(bounds.gaps, bounds.first);
   bounds.ends_with_marker = bounds.ends_with_marker || !transactions.empty();
   bounds.uncommitted_end = std::max(bounds.end, transactions.markers_end());
   bounds.stable = std::clamp(view.state->stable_offset(), bounds.first, bounds.uncommitted_end);

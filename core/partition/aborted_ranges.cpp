@@ -103,14 +103,18 @@ std::vector<Op> AbortedRanges::blocks_in(OffsetRange offsets) const {
   return ops;
 }
 
-void AbortedRanges::encode(ByteWriter& writer) const {
-  put_aborted_ranges(writer, recent_);
+void AbortedRanges::encode(ByteWriter& writer, std::span<const AbortedRange> hidden) const {
+  const auto end_of = [](const AbortedRange& range) { return range.offsets.to; };
+  std::vector<AbortedRange> all;
+  std::ranges::merge(hidden, recent_, std::back_inserter(all), {}, end_of, end_of);
+  put_aborted_ranges(writer, all);
   put_aborted_list(writer, blocks_, [](const AbortedBlock& block) { return block.op.value(); });
 }
 
-Result<AbortedRanges> AbortedRanges::decode(ByteReader& reader) {
+Result<AbortedRanges> AbortedRanges::decode(ByteReader& reader, std::vector<AbortedRange>& hidden) {
   AbortedRanges out;
-  SLUICE_TRY(out.recent_, (get_aborted_list<AbortedRange, std::int64_t>(reader)));
+  SLUICE_TRY(const auto all, (get_aborted_list<AbortedRange, std::int64_t>(reader)));
+  for (const AbortedRange& range : all) (range.producer_id < 0 ? hidden : out.recent_).push_back(range);
   SLUICE_TRY(out.blocks_, (get_aborted_list<AbortedBlock, Op>(reader)));
   return out;
 }

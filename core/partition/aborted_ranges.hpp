@@ -50,8 +50,9 @@ class AbortedRanges {
   // The ops of the blocks that overlap `offsets`.
   [[nodiscard]] std::vector<Op> blocks_in(OffsetRange offsets) const;
 
-  void encode(ByteWriter& writer) const;
-  [[nodiscard]] static Result<AbortedRanges> decode(ByteReader& reader);
+  // `hidden` are the ranges of HiddenOffsets, which share the stored list. Release 0.5 takes them for ranges of unknown producers.
+  void encode(ByteWriter& writer, std::span<const AbortedRange> hidden) const;
+  [[nodiscard]] static Result<AbortedRanges> decode(ByteReader& reader, std::vector<AbortedRange>& hidden);
 
   friend bool operator==(const AbortedRanges&, const AbortedRanges&) = default;
 

@@ -54,6 +54,12 @@ Offset PartitionState::stable_offset() const {
   return oldest == nullptr ? next_offset_ : std::max(oldest->first_offset.value_or(next_offset_), floor_offset_);
 }
 
+std::vector<OffsetRange> PartitionState::offsets_without_records() const {
+  std::vector<OffsetRange> ranges = gaps_;
+  transactions_.hidden().merge_into(ranges, next_offset_);
+  return ranges;
+}
+
 const GroupPosition* PartitionState::consumer(std::string_view group) const {
   const auto found = consumers_.find(group);
   return found == consumers_.end() ? nullptr : &found->second;
@@ -311,6 +317,7 @@ void PartitionState::trim(Offset floor) {
   floor_offset_ = floor;
   if (floor >= prefix_.end) prefix_.blocks = {};
   transactions_.aborted().forget_below(std::max(floor, prefix_.end));
+  transactions_.hidden().trim(floor);
   const auto live = std::ranges::upper_bound(gaps_, std::max(floor, prefix_.end), {}, &OffsetRange::to);
   if (live - gaps_.begin() > kTrimmedGapsKept) gaps_.erase(gaps_.begin(), live - kTrimmedGapsKept);
 }

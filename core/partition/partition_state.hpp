@@ -51,6 +51,8 @@ class PartitionState {
   [[nodiscard]] std::uint64_t forgotten_sequence() const { return forgotten_sequence_; }
   // Offsets that never held a record, ascending. Of the gaps below the floor or in the compacted prefix, only the newest are kept.
   [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
+  // The gaps and the known offsets of transaction markers and aborted records, ascending. Counts of records leave these out.
+  [[nodiscard]] std::vector<OffsetRange> offsets_without_records() const;
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
   [[nodiscard]] const ProducerTable& producers() const { return producers_; }
   [[nodiscard]] const TransactionIndex& transactions() const { return transactions_; }

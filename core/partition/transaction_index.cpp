@@ -57,6 +57,7 @@ void TransactionIndex::begin(const BeginTransaction& op, const entry::EntryHeade
 
 void TransactionIndex::end(const EndTransaction& op, const entry::EntryHeader& entry) {
   markers_end_ = entry.next_offset;
+  hidden_.add({entry.base_offset, entry.next_offset});
   const Transaction* known = find(op.transaction.producer_id);
   const bool is_current = known != nullptr && known->ref.number == op.transaction.number;
   if (known != nullptr && (is_current ? !known->is_open() : known->ref.number > op.transaction.number)) return;
@@ -71,6 +72,7 @@ void TransactionIndex::add_batch(const entry::EntryHeader& batch) {
   const auto found = by_producer_.find(producer_id);
   // Admission prevents this, but no end would ever decide such a batch.
   if (found == by_producer_.end() || !found->second.is_open()) return aborted_.add({producer_id, {batch.base_offset, batch.next_offset}});
+  hidden_.add_open(producer_id, {batch.base_offset, batch.next_offset});
   if (found->second.first_offset) return;
   found->second.first_offset = batch.base_offset;
   open_by_offset_.emplace(batch.base_offset, producer_id);
@@ -82,6 +84,7 @@ void TransactionIndex::replace(Transaction next, bool commits, Offset now) {
     if (const std::optional<Offset> first = previous.mapped().first_offset) {
       open_by_offset_.erase(*first);
       if (!commits) aborted_.add({next.ref.producer_id, {*first, now}});
+      hidden_.decide(next.ref.producer_id, commits ? std::nullopt : first);
     }
   }
   insert(std::move(next));
@@ -107,7 +110,7 @@ void TransactionIndex::encode(ByteWriter& writer) const {
     writer.put(transaction.since.value());
     writer.put(transaction.first_offset ? transaction.first_offset->value() : kNoTransactionOffset);
   }
-  aborted_.encode(writer);
+  aborted_.encode(writer, hidden_.stored());
 }
 
 Result<TransactionIndex> TransactionIndex::decode(ByteReader& reader) {
@@ -128,7 +131,11 @@ Result<TransactionIndex> TransactionIndex::decode(ByteReader& reader) {
     const bool ascends = transaction.ref.producer_id > std::exchange(previous, transaction.ref.producer_id);
     if (!ascends || transaction.ref.epoch < 0 || !index.insert(std::move(transaction))) return malformed_transactions();
   }
-  SLUICE_TRY(index.aborted_, AbortedRanges::decode(reader));
+  std::vector<AbortedRange> stored_hidden;
+  SLUICE_TRY(index.aborted_, AbortedRanges::decode(reader, stored_hidden));
+  std::optional<HiddenOffsets> hidden = HiddenOffsets::from_stored(std::move(stored_hidden));
+  if (!hidden) return malformed_transactions();
+  index.hidden_ = *std::move(hidden);
   return index;
 }
 

@@ -7,6 +7,7 @@
 
 #include "core/entry/entry.hpp"
 #include "core/partition/aborted_ranges.hpp"
+#include "core/partition/hidden_offsets.hpp"
 #include "core/partition/op.hpp"
 
 namespace sluice::partition {
@@ -41,7 +42,7 @@ class TransactionIndex {
   [[nodiscard]] Result<void> check(entry::ProducerSequence batch) const;
 
   // True if the partition has never had a transaction.
-  [[nodiscard]] bool empty() const { return by_producer_.empty() && aborted_ == AbortedRanges(); }
+  [[nodiscard]] bool empty() const { return by_producer_.empty() && aborted_ == AbortedRanges() && hidden_.stored().empty(); }
   [[nodiscard]] const Transaction* find(std::int64_t producer_id) const;
   [[nodiscard]] const std::map<std::int64_t, Transaction>& all() const { return by_producer_; }
   // Whether the producer has an open transaction with records.
@@ -52,6 +53,8 @@ class TransactionIndex {
   [[nodiscard]] Offset markers_end() const { return markers_end_; }
   [[nodiscard]] const AbortedRanges& aborted() const { return aborted_; }
   [[nodiscard]] AbortedRanges& aborted() { return aborted_; }
+  [[nodiscard]] const HiddenOffsets& hidden() const { return hidden_; }
+  [[nodiscard]] HiddenOffsets& hidden() { return hidden_; }
 
   void encode(ByteWriter& writer) const;
   [[nodiscard]] static Result<TransactionIndex> decode(ByteReader& reader);
@@ -68,6 +71,7 @@ class TransactionIndex {
   std::map<Offset, std::int64_t> open_by_offset_;
   std::map<Op, std::int64_t> closed_by_op_;
   AbortedRanges aborted_;
+  HiddenOffsets hidden_;
   Offset markers_end_;
 };
 

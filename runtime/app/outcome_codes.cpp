@@ -81,7 +81,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "that edit, and can still run the connector with its previous settings until you upgrade or restart it."},
       {"pipeline.open_transaction", kRetry,
        "A sink reads only committed records, so it waits at the first record of an open Kafka transaction. It continues when the producer "
-       "ends the transaction, when `transaction.timeout.ms` passes, or when a producer with the same `transactional.id` starts."},
+       "ends the transaction, when `transaction.timeout.ms` passes, or when a producer with the same `transactional.id` starts. "
+       "`kafka-transactions.sh forceTerminateTransaction` aborts it."},
       {"pipeline.origin_changed", kInvalidInput,
        "The settings that identify the source's server have changed, so its stored position could skip records. Run `sluice state reset "
        "KEY` to start over, or `sluice state keep KEY` if the same data has only moved. After a reset, the records that were read stay in "

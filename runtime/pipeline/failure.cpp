@@ -55,12 +55,17 @@ bool outcome_is_unknown(const Error& error) {
   return error.code() == "node.undecided" || error.is(sluice::Errc::kTimeout);
 }
 
-std::optional<Offset> earliest_of(const Error& error) {
+std::optional<std::uint64_t> number_of(const Error& error, std::string_view name) {
   for (const auto& [key, value] : error.context()) {
-    std::uint64_t offset = 0;
-    if (key == "earliest" && std::from_chars(value.data(), value.data() + value.size(), offset).ec == std::errc{}) return Offset(offset);
+    std::uint64_t number = 0;
+    if (key == name && std::from_chars(value.data(), value.data() + value.size(), number).ec == std::errc{}) return number;
   }
   return std::nullopt;
+}
+
+std::optional<Offset> earliest_of(const Error& error) {
+  const auto earliest = number_of(error, "earliest");
+  return earliest ? std::optional(Offset(*earliest)) : std::nullopt;
 }
 
 plugin::Outcome to_outcome(const Error& error) {

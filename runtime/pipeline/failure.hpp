@@ -30,6 +30,8 @@ void locate(plugin::Outcome& outcome, const config::ConnectorConfig& config);
 // The write may or may not have been stored.
 [[nodiscard]] bool outcome_is_unknown(const Error& error);
 
+// A number in the error's context.
+[[nodiscard]] std::optional<std::uint64_t> number_of(const Error& error, std::string_view name);
 // Where a partition begins whose read failed with client::Errc::kOutOfRange.
 [[nodiscard]] std::optional<Offset> earliest_of(const Error& error);
 // An error of the core as the outcome that it is for a connector, scope connector. Kind retry is transient, and so is a

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "core/node/errc.hpp"
+#include "core/partition/gaps.hpp"
 
 namespace sluice::node {
 namespace {
@@ -23,9 +24,7 @@ std::uint64_t count_records(const partition::PartitionState& state, Offset from,
         to >= prefix.end ? 0 : prefix.records_from(prefix.blocks_from(to - 1).empty() ? to : prefix.blocks_from(to - 1).front().end);
     return std::min(prefix.records_from(from) - after, std::min(to, prefix.end) - from) + count_records(state, prefix.end, to);
   }
-  std::uint64_t records = to - from;
-  for (const partition::OffsetRange& gap : state.gaps()) records -= std::clamp(gap.to, from, to) - std::clamp(gap.from, from, to);
-  return records;
+  return partition::count_outside_gaps(state.offsets_without_records(), from, to);
 }
 
 std::string_view name_of_cause(TrimCause cause) {

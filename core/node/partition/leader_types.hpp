@@ -30,7 +30,7 @@ struct OffsetBounds {
   Offset first{};
   Offset next{};                               // the next record gets this offset
   Offset end{};                                // one past the last record or transaction marker, or `first` if there is none
-  std::vector<partition::OffsetRange> gaps{};  // the long ones, and those that begin below `first`
+  std::vector<partition::OffsetRange> gaps{};  // the long ones, and all offsets without a record below `first`
   bool ends_with_marker = false;               // true also if the offsets before `end` may belong to a transaction
   Offset stable{};                             // as `end`, but at most the first record of an open transaction
   Offset uncommitted_end{};                    // `end` is this or `stable`, depending on the isolation

@@ -9,6 +9,7 @@
 #include "core/log/errc.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/partition/partition_host.hpp"
+#include "core/partition/gaps.hpp"
 
 namespace sluice::node {
 namespace {
@@ -28,7 +29,14 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
   const PartitionView now = view();
   const Offset next = state_.next_offset();
   if (request.from < now.first_offset && !SLUICE_MUTATED(kReadBelowFloor)) {
-    return done(fail(out_of_range_error(options_.name, request.from, now.first_offset, next)));
+    const std::uint64_t missed = partition::count_outside_gaps(state_.offsets_without_records(), request.from, now.first_offset);
+    if (missed == 0 && request.isolation == partition::Isolation::kCommitted) {
+      entry::EntryStamp stamp{};
+      stamp.op = state_.last_op();
+      stamp.base_offset = request.from;
+      return done(ReadOutcome{{entry::EntryDraft::gap(now.first_offset).stamp(stamp)}, std::max(readable_end(request), now.first_offset)});
+    }
+    return done(fail(out_of_range_error(options_.name, request.from, now.first_offset, next).with("records", std::to_string(missed))));
   }
   // Only a confirmed primary knows the end. A backup or a deposed primary may lack committed records.
   if (request.from > std::max(next, start_gap_end_) && (group_.leads() || SLUICE_MUTATED(kBackupsKnowTheEnd))) {

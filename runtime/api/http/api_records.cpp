@@ -205,7 +205,7 @@ Result<Offset> start_offset(Api& api, const client::PartitionInfo& partition, co
     return api.store.reader.offset_for_time(partition.ref, *at);
   }
   if (offset == request.query.end() || offset->second == "earliest") return partition.first_offset;
-  if (offset->second == "latest") return partition.next_offset;
+  if (offset->second == "latest") return partition.stable_offset();
   SLUICE_TRY(const auto number, query_number(request, "offset", std::numeric_limits<std::int64_t>::max()));
   return Offset(*number);
 }

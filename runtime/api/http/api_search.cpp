@@ -80,14 +80,14 @@ Result<Response> search_records(Api& api, const Request& request) {
   PartitionSearch search(text->second, partition.index, std::max(Offset(offset.value_or(0)), partition.first_offset),
                          std::max<std::uint64_t>(limit.value_or(kSearchMatchesDefault), 1));
   const Clock::Monotonic deadline = api.clock.monotonic() + kSearchTimeMax;
-  while (search.next() < partition.next_offset && !search.is_exhausted() && api.clock.monotonic() < deadline &&
+  while (search.next() < partition.stable_offset() && !search.is_exhausted() && api.clock.monotonic() < deadline &&
          !request.stop.stop_requested()) {
     // Kafka's consumer needs time for its first fetch.
     SLUICE_TRY(const auto read, api.store.reader.read(
                                     partition.ref, {.from = search.next(), .records_max = kConsumeRecordsMax, .wait_max = kSearchTimeMax}));
     search.scan(read);
   }
-  return Response{.body = search.to_json(partition.next_offset)};
+  return Response{.body = search.to_json(partition.stable_offset())};
 }
 
 }  // namespace

@@ -233,6 +233,7 @@ json::object topic_json(const client::TopicInfo& topic) {
     row["group"] = partition.ref.group.value();
     row["first_offset"] = partition.first_offset.value();
     row["next_offset"] = partition.next_offset.value();
+    row["stable_offset"] = partition.stable_offset().value();
     row["records"] = partition.records_between(partition.first_offset, partition.next_offset);
     row["size_bytes"] = partition.size_bytes;
     row["refused"] = partition.refused ? json::value(partition.refused->to_string()) : json::value(nullptr);

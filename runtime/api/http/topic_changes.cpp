@@ -15,7 +15,7 @@ namespace {
 
 bool topic_has_records(const client::TopicInfo& topic) {
   return std::ranges::any_of(topic.partitions, [](const auto& partition) {
-    return partition.refused || partition.open_transaction || partition.records_between(partition.first_offset, partition.next_offset) > 0;
+    return partition.refused || partition.records_between(partition.first_offset, partition.next_offset) > 0;
   });
 }
 

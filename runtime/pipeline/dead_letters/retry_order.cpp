@@ -102,7 +102,7 @@ Result<void> RetryOrder::read_partition(const client::PartitionInfo& partition, 
   bool follows_deleted = next < partition.first_offset;
   next = std::max(next, partition.first_offset);
   const RetriedOffsets& own = own_[partition.ref];
-  while (next < partition.next_offset) {
+  while (next < partition.stable_offset()) {
     if (stop_.stop_requested()) return fail(sluice::Errc::kCancelled, "the retry was cancelled; run it again to continue");
     SLUICE_TRY(const auto read, store_.reader.read(partition.ref, {.from = next, .whole_entries = true}));
     if (read.next <= next) return fail(sluice::Errc::kTimeout, "cannot read the topic's newer records; run the retry again");

@@ -39,7 +39,7 @@ class SourceRetry {
     if (request_.only && progress.replaced.contains(*request_.only)) leave(*request_.only, "it was edited; retry its replacement");
     settled_ = progress.settled();
     settled_.add(Offset(0), partition.first_offset);
-    const Offset end = request_.only ? request_.only->next() : partition.next_offset;
+    const Offset end = request_.only ? request_.only->next() : partition.stable_offset();
     for (Offset next = settled_.next_missing(request_.only.value_or(Offset(0))); next < end;) {
       if (request_.stop.stop_requested()) return fail(sluice::Errc::kCancelled, "the retry was cancelled; run it again to continue");
       SLUICE_TRY(const auto read, store_.reader.read(partition.ref, {.from = next}));

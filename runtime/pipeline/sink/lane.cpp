@@ -100,9 +100,11 @@ Result<void> Lane::add(std::shared_ptr<const client::ReadResult> result, Instant
   return {};
 }
 
-std::uint64_t Lane::expire(Offset earliest) {
-  const std::uint64_t gone = earliest - std::min(earliest, progress_.read_next());
-  if (gone > 0) progress_.extend(earliest, Fate::kExpired);
+std::uint64_t Lane::expire(Offset earliest, std::uint64_t records_max) {
+  if (earliest <= progress_.read_next()) return 0;
+  const std::uint64_t gone = std::min(earliest - progress_.read_next(), records_max);
+  progress_.extend(earliest - gone, Fate::kGap);
+  progress_.extend(earliest, Fate::kExpired);
   return gone;
 }
 

@@ -101,8 +101,8 @@ class Lane {
   // `outputs` is empty without transforms, and otherwise has one entry per record. All parts of an offset share one outcome.
   [[nodiscard]] Result<void> add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole = Fate::kGap,
                                  std::vector<SharedOutputs> outputs = {});
-  // Retention removed [read_next, earliest). Returns how many.
-  std::uint64_t expire(Offset earliest);
+  // Retention removed [read_next, earliest), which held at most `records_max` records. Returns how many.
+  std::uint64_t expire(Offset earliest, std::uint64_t records_max = UINT64_MAX);
   [[nodiscard]] std::uint64_t queued_records() const { return fresh_records_ + waiting_.size() + doomed_.size() + flying_records_; }
   [[nodiscard]] std::uint64_t queued_bytes() const { return fresh_bytes_ + waiting_bytes_; }
   [[nodiscard]] std::uint64_t fresh_records() const { return fresh_records_; }

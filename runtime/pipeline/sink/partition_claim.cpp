@@ -23,7 +23,7 @@ std::uint32_t abi_ordering(config::Ordering ordering) {
 Result<PartitionClaim> claim_partition(SinkSession& session, const client::TopicInfo& topic, const client::PartitionInfo& partition,
                                        const config::StartFrom& start_from) {
   if (partition.refused) return fail(*partition.refused);
-  Offset start = std::holds_alternative<config::StartLatest>(start_from) ? partition.next_offset : partition.first_offset;
+  Offset start = std::holds_alternative<config::StartLatest>(start_from) ? partition.stable_offset() : partition.first_offset;
   if (const auto* at = std::get_if<TimestampUs>(&start_from)) {
     SLUICE_TRY(start, session.store().reader.offset_for_time(partition.ref, *at));
   }
@@ -32,7 +32,7 @@ Result<PartitionClaim> claim_partition(SinkSession& session, const client::Topic
   return PartitionClaim{.assignment = {partition.ref, topic.name, partition.index, topic.incarnation, position.epoch,
                                        position.committed_next, abi_ordering(session.config().ordering)},
                         .position = position,
-                        .log_end = std::max(partition.next_offset, position.committed_next)};
+                        .log_end = std::max(partition.stable_offset(), position.committed_next)};
 }
 
 bool is_in_share(const WorkerContext& context, std::size_t topic, const client::PartitionInfo& partition) {

@@ -122,9 +122,10 @@ void PartitionReader::on_read_failed(const Error& error) {
   if (error.is(client::Errc::kOutOfRange)) {
     const auto earliest = earliest_of(error);
     const Offset from = lane_.read_next();
+    const std::uint64_t missed = number_of(error, "records").value_or(UINT64_MAX);
     // A redrive takes what is left of the dead letters: that some are gone is no reason to stop the connector.
     if (earliest && *earliest > from && (redrive_end_ || session_.config().out_of_range_to_earliest)) {
-      const std::uint64_t gone = lane_.expire(std::min(*earliest, redrive_end_.value_or(*earliest)));
+      const std::uint64_t gone = lane_.expire(std::min(*earliest, redrive_end_.value_or(*earliest)), missed);
       session_.log().warn("{} records of partition {} of {} were removed by retention before they were read; continuing at offset {}", gone,
                           assignment_.partition, client::to_string(assignment_.topic), *earliest);
       return;
@@ -135,7 +136,7 @@ void PartitionReader::on_read_failed(const Error& error) {
       outcome.text = fmt::format(
           "{} records of partition {} of {} were removed by retention before they were read: the next offset is {}, the earliest left is "
           "{}",
-          *earliest - from, assignment_.partition, client::to_string(assignment_.topic), from, *earliest);
+          std::min(*earliest - from, missed), assignment_.partition, client::to_string(assignment_.topic), from, *earliest);
       outcome.hint =
           "Set on_out_of_range = \"earliest\" to continue and count them as expired. A mirror then lacks these changes: run `sluice "
           "connector snapshot SOURCE TABLE...` for its tables in this topic.";

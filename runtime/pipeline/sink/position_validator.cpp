@@ -65,7 +65,7 @@ Result<std::optional<plugin::Outcome>> PositionValidator::find_conflict(Partitio
     if (topic.incarnation != part.incarnation) return fail(client::Errc::kFenced, "the topic was recreated");
     const client::PartitionInfo& current = topic.partitions.at(part.partition.value());
     if (current.refused) return fail(*current.refused);
-    claim.log_end = current.next_offset;
+    claim.log_end = current.stable_offset();
   }
   SLUICE_TRY(const bool rolled_back, log_was_rolled_back(claim, sink_next));
   if (rolled_back) return log_went_back(part, sink_next);

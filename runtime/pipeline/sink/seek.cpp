@@ -15,7 +15,7 @@ namespace {
 Result<Offset> offset_of(const store::Store& store, const client::TopicName& topic, const client::PartitionInfo& partition,
                          const SeekTarget& target) {
   return std::visit(Overload{[&](const config::StartEarliest&) -> Result<Offset> { return partition.first_offset; },
-                             [&](const config::StartLatest&) -> Result<Offset> { return partition.next_offset; },
+                             [&](const config::StartLatest&) -> Result<Offset> { return partition.stable_offset(); },
                              [&](const TimestampUs& at) { return store.reader.offset_for_time(partition.ref, at); },
                              [&](const Offset& offset) -> Result<Offset> {
                                if (offset >= partition.first_offset && offset <= partition.next_offset) return offset;

@@ -13,11 +13,12 @@
 namespace sluice::pipeline {
 namespace {
 
-// When the log took the first record from there on.
+// When the log took the first record from there on, or when the transaction began that hides it.
 std::optional<TimestampUs> taken_at(const store::Store& store, const client::PartitionInfo& partition, Offset from) {
   for (from = std::max(from, partition.first_offset);;) {
     const auto found = store.reader.read(partition.ref, client::ReadRequest{.from = from, .records_max = 1, .bytes_max = 1});
-    if (!found || found->next <= from) return std::nullopt;
+    if (!found) return std::nullopt;
+    if (found->next <= from) return partition.open_transaction ? std::optional(partition.open_transaction->since) : std::nullopt;
     if (!found->records.empty()) return found->records.front().timestamp;
     from = found->next;  // past a gap
   }
@@ -91,9 +92,11 @@ std::optional<plugin::Condition> blocking_transaction(const PartitionStatus& sho
       .code = "pipeline.open_transaction",
       .subject = fmt::format("{} {}", topic, shown.partition),
       .severity = plugin::Severity::kInfo,
-      .text = fmt::format("offsets {} to {} of partition {} of {} wait for the open Kafka transaction `{}`", partition.next_offset,
-                          open->log_end, shown.partition, topic, clean_text(open->transactional_id, 249)),
-      .hint = "The sink continues when the transaction ends or times out. Starting a producer with the same transactional.id aborts it.",
+      .text = fmt::format("offsets {} to {} of partition {} of {} wait for the open Kafka transaction `{}`", open->first_offset,
+                          partition.next_offset, shown.partition, topic, clean_text(open->transactional_id, 249)),
+      .hint =
+          "The sink continues when the transaction ends or times out. To abort it, start a producer with the same transactional.id, or "
+          "run `kafka-transactions.sh --bootstrap-server ADDRESS forceTerminateTransaction --transactionalId ID`.",
       .since = open->since};
 }
 

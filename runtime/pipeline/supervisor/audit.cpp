@@ -203,6 +203,7 @@ Result<std::vector<AuditRow>> audit_source(const store::Store& store, const conf
         row.log_gaps = counts.gaps;
         row.log_trimmed += counts.trimmed;
         if (may_have_compacted(store, topic, partition)) logged += counts.gaps;
+        logged += partition.records_between(partition.stable_offset(), partition.next_offset);  // the scan cannot read them yet
       }
       rows.push_back(std::move(row));
     }

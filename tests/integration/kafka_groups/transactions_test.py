@@ -56,7 +56,7 @@ class Transactions(unittest.TestCase):
         self.daemon.request("POST", "topics/shop/orders/records", '{"payload": "c"}')
         wait_for(lambda: "the open Kafka transaction `payments-1`" in self.daemon.cli("why", "drain"), "the transaction's name")
         status = self.daemon.status("drain")
-        self.assertEqual((status["health"], self.daemon.delivered("drain"), status["partitions"][0]["lag_records"]), ("healthy", 2, 0))
+        self.assertEqual((status["health"], self.daemon.delivered("drain"), status["partitions"][0]["lag_records"]), ("healthy", 2, 4))
         writer.abort()
         wait_for(lambda: self.daemon.status("drain")["partitions"][0]["committed_next"] == 8, "the sink to pass the marker")
         status = self.daemon.status("drain")

@@ -120,6 +120,11 @@ class World {
       return *is_fetched && std::ranges::all_of(machines_, has_no_open_transaction) && std::ranges::all_of(readers_, &Reader::is_done);
     });
     if (scene_.violation) return;
+    // A reader below the floor skips these unread.
+    for (std::size_t partition = 0; partition < kPartitions; ++partition) {
+      for (const partition::OffsetRange& range : machines_.at(partition).state()->offsets_without_records())
+        history_.on_read(partition, range.from, {.next = range.to});
+    }
     history_.check_skipped();
     for (std::size_t partition = 0; partition < kPartitions; ++partition)
       history_.check_compacted(partition, machines_.at(partition).state()->floor_offset());

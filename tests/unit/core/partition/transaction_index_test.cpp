@@ -58,6 +58,47 @@ class TransactionIndexTest : public ::testing::Test {
   TimestampUs now{};
 };
 
+OffsetRange offsets(std::uint64_t from, std::uint64_t to) {
+  return {Offset(from), Offset(to)};
+}
+
+TEST_F(TransactionIndexTest, MarkersAndAbortedRecordsAreNoRecordsAfterATrimOrACheckpoint) {
+  begin({0, 0, 1});
+  begin({2, 0, 1});
+  for (const std::int64_t producer_id : {0, 2, 0, 0}) produce(producer_id);
+  EXPECT_THAT(state.offsets_without_records(), IsEmpty());
+  state = PartitionState::decode_checkpoint(state.encode_checkpoint()).value();
+  end({0, 0, 1}, false);
+  end({2, 0, 1}, true);
+  EXPECT_THAT(state.offsets_without_records(), ElementsAre(offsets(0, 1), offsets(2, 6)));
+  apply(encode(PartitionOp(Trim{Offset(6)}))).value();
+  EXPECT_THAT(state.offsets_without_records(), ElementsAre(offsets(0, 1), offsets(2, 6)));
+  EXPECT_EQ(PartitionState::decode_checkpoint(state.encode_checkpoint()).value(), state);
+}
+
+TEST_F(TransactionIndexTest, TheListOfMarkersIsBoundedAndKeepsBothEnds) {
+  for (std::uint64_t number = 1; number <= 2 * kHiddenRangesMax; ++number) {
+    begin({1, 0, number});
+    produce(1);
+    end({1, 0, number}, true);
+  }
+  const std::vector<OffsetRange> hidden = state.offsets_without_records();
+  EXPECT_EQ(hidden.size(), kHiddenRangesMax - 1);  // the last batch had a range until its commit
+  EXPECT_EQ(hidden.front(), offsets(1, 2));
+  EXPECT_EQ(hidden.back(), offsets(4 * kHiddenRangesMax - 1, 4 * kHiddenRangesMax));
+}
+
+// Release 0.5 keeps the stored ranges after a rollback, but does not decide them.
+TEST(HiddenOffsets, AnAbortDoesNotHideTheBatchOfAnEarlierTransaction) {
+  HiddenOffsets hidden;
+  hidden.add_open(1, offsets(0, 1));
+  hidden.add_open(1, offsets(2, 3));
+  hidden.decide(1, Offset(2));
+  std::vector<OffsetRange> gaps;
+  hidden.merge_into(gaps, Offset(3));
+  EXPECT_THAT(gaps, ElementsAre(offsets(2, 3)));
+}
+
 TEST_F(TransactionIndexTest, TheStableOffsetIsTheOldestOpenRecordAndAtLeastTheFloor) {
   begin({1, 0, 1});
   begin({2, 0, 1});
@@ -171,9 +212,10 @@ TEST_F(TransactionIndexTest, SurvivesACheckpointOfVersionTen) {
 // The next checkpoint would have an older version, and lose the end of the markers.
 TEST_F(TransactionIndexTest, ACheckpointOfVersionTenHasATransaction) {
   constexpr std::size_t kClosedTransactionBytes = 26;
+  constexpr std::size_t kMarkerRangeBytes = 24;
   end({1, 0, 1}, true);
   ByteVector bytes = state.encode_checkpoint();
-  bytes.resize(bytes.size() - kClosedTransactionBytes);
+  bytes.resize(bytes.size() - kClosedTransactionBytes - kMarkerRangeBytes);
   std::fill(bytes.end() - 3 * sizeof(std::uint32_t), bytes.end(), std::byte{0});
   EXPECT_THAT(PartitionState::decode_checkpoint(bytes).error().message(), ::testing::HasSubstr("the list of transactions is empty"));
 }

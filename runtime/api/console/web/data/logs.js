@@ -27,7 +27,7 @@ export function partitionLog(topic, partition) {
       const { partitions } = await api.get(topicPath(topic));
       const found = partitions[Number(partition)];
       if (!found || found.refused) throw new Error(found?.refused ?? `${topic} has no partition ${partition}`);
-      return { first: BigInt(found.first_offset), end: BigInt(found.next_offset) };
+      return { first: BigInt(found.first_offset), end: BigInt(found.stable_offset) };
     },
     read: (from, limit) => readRecords(topic, { partition, offset: String(from), limit: String(limit), decode: 'true' }),
   };

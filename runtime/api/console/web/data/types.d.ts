@@ -73,7 +73,7 @@ interface Topic {
     partitioner: string;
     batch_bytes_max: number | null;
   };
-  partitions: { partition: number; first_offset: Int64; next_offset: Int64; records: Int64; size_bytes: Int64; refused: string | null }[];
+  partitions: { partition: number; first_offset: Int64; next_offset: Int64; stable_offset: Int64; records: Int64; size_bytes: Int64; refused: string | null }[];
 }
 
 interface RecordContent {

@@ -16,7 +16,7 @@ async function newestRecords(topic) {
   const filled = found?.partitions.find(({ records }) => records > 0);
   if (!filled) throw new Error('Enter a sample payload, or choose a topic that has records.');
   const log = partitionLog(topic, String(filled.partition));
-  return readBefore(log, BigInt(filled.first_offset), BigInt(filled.next_offset), SAMPLE_RECORDS);
+  return readBefore(log, BigInt(filled.first_offset), BigInt(filled.stable_offset), SAMPLE_RECORDS);
 }
 
 /** @param {RecordContent} record */

@@ -10,7 +10,7 @@ namespace sluice::kafka_api {
 
 std::optional<std::uint64_t> PartitionLag::records() const {
   if (log == nullptr || committed == nullptr) return std::nullopt;
-  return log->records_between(std::max(Offset(static_cast<std::uint64_t>(committed->offset)), log->first_offset), log_end(*log));
+  return log->records_between(std::max(Offset(static_cast<std::uint64_t>(committed->offset)), log->first_offset), log->next_offset);
 }
 
 std::uint64_t PartitionLag::expired() const {

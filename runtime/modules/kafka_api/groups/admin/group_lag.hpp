@@ -8,11 +8,6 @@ namespace sluice::kafka_api {
 
 using TopicsByName = std::map<client::TopicName, client::TopicInfo>;
 
-// Includes the records behind an open transaction, which a consumer may read and commit.
-[[nodiscard]] inline Offset log_end(const client::PartitionInfo& partition) {
-  return partition.open_transaction ? partition.open_transaction->log_end : partition.next_offset;
-}
-
 struct PartitionLag {
   const client::PartitionInfo* log = nullptr;  // null if the partition is not served
   const CommittedOffset* committed = nullptr;  // null if the group has committed nothing

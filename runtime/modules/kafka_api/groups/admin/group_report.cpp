@@ -45,7 +45,7 @@ json::object partition_lag_json(const OffsetKey& key, const PartitionLag& lag) {
           {"committed_offset", lag.committed == nullptr ? json::value() : json::value(lag.committed->offset)},
           {"committed_at", lag.committed == nullptr ? json::value() : json::value(format_rfc3339(lag.committed->committed_at))},
           {"first_offset", lag.log == nullptr ? json::value() : json::value(lag.log->first_offset.value())},
-          {"next_offset", lag.log == nullptr ? json::value() : json::value(log_end(*lag.log).value())},
+          {"next_offset", lag.log == nullptr ? json::value() : json::value(lag.log->next_offset.value())},
           {"lag_records", records ? json::value(*records) : json::value()},
           {"expired_records", lag.expired()},
           {"member_id", text_or_null(lag.member_id)}};

@@ -155,11 +155,12 @@ class GroupRoutes {
     if (partition.refused) return fail(*partition.refused);
     if (const auto* time = std::get_if<TimestampUs>(&target.to)) return client_.offset_for_time(partition.ref, *time);
     const auto* offset = std::get_if<Offset>(&target.to);
-    if (offset == nullptr) return std::holds_alternative<config::StartEarliest>(target.to) ? partition.first_offset : partition.next_offset;
-    if (*offset >= partition.first_offset && *offset <= log_end(partition)) return *offset;
+    if (offset == nullptr)
+      return std::holds_alternative<config::StartEarliest>(target.to) ? partition.first_offset : partition.stable_offset();
+    if (*offset >= partition.first_offset && *offset <= partition.next_offset) return *offset;
     return fail(sluice::Errc::kInvalidArgument,
                 fmt::format("offset {} is outside partition {} of {}; use {} to {}", offset->value(), partition.index.value(),
-                            client::to_string(topic), partition.first_offset.value(), log_end(partition).value()));
+                            client::to_string(topic), partition.first_offset.value(), partition.next_offset.value()));
   }
 
   template <typename Parameter, typename T>

@@ -55,7 +55,7 @@ RecordDigest stored_digest(const ImportPartition& partition, const client::LogRe
 // Reads backwards in growing steps, because gaps can follow the last record. Null if the partition has none.
 Result<json::value> last_digest(client::Client& client, const ImportPartition& partition, const client::PartitionInfo& info) {
   json::value last;
-  Offset to = info.next_offset;
+  Offset to = info.stable_offset();
   for (std::uint64_t step = 1; last.is_null() && to > info.first_offset; step = std::min<std::uint64_t>(4 * step, INT64_MAX / 4)) {
     const Offset from = to - std::min(step, to - info.first_offset);
     for (Offset at = from; at < to;) {
