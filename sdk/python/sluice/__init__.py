@@ -31,7 +31,7 @@ else:
 
         return getattr(http_api, name)
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "HttpApi", "HttpApiSettings", "HttpResponse", "read_json", "require_array", "urlopen",
