@@ -91,5 +91,9 @@ class BackupsOf159045b9(BackupsOf055c8a1a):
     release, feature_level = "159045b9", 4
 
 
+class BackupsOfD7eadeb5(sample.TransactionSampleTest, BackupsOf055c8a1a):
+    topics, partitions = 13, 15
+
+
 if __name__ == "__main__":
     main()

@@ -46,5 +46,13 @@ class ClusterBackupOf159045b9(ClusterBackupOf3522de02):
     release, feature_level = "159045b9", 4
 
 
+class ClusterOfD7eadeb5(ClusterOfAeaeaf7):
+    release, feature_level = "d7eadeb5", 5
+
+
+class ClusterBackupOfD7eadeb5(ClusterBackupOf3522de02):
+    release, feature_level = "d7eadeb5", 5
+
+
 if __name__ == "__main__":
     main()

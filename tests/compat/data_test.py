@@ -79,5 +79,9 @@ class DataOf159045b9(DataOf055c8a1a):
     release, feature_level = "159045b9", 4
 
 
+class DataOfD7eadeb5(sample.TransactionSampleTest, DataOfAeaeaf7):
+    pass
+
+
 if __name__ == "__main__":
     main()

@@ -191,3 +191,24 @@ class ApiSampleTest(KafkaSampleTest):
             self.assertEqual((version["id"], json.loads(version["schema"])), (number, json.loads(schema)))
             self.assertEqual(schema_registry.register(node, "orders-value", schema), number)
         self.assertGreater(schema_registry.register(node, "later-value", schema_registry.record("Later", n="int")), 2)
+
+
+class TransactionSampleTest(ApiSampleTest):
+    """Samples whose topic s/x has six transactions of ten records, each followed by its marker. The second, fourth and sixth were aborted."""
+
+    release, feature_level = "d7eadeb5", 5
+
+    def assert_content(self, node):
+        super().assert_content(node)
+        written = [(11 * transaction + n, f"{transaction}-{n}") for transaction in range(6) for n in range(10)]
+        committed = [record for record in written if record[0] // 11 % 2 == 0]
+        self.assertEqual([(record["offset"], record["payload"]) for record in node.records("s/x") if record["offset"] < 66], committed)
+        for isolation, records in ("read_committed", committed), ("read_uncommitted", written):
+            read = kcat(bootstrap(node), "-C", "-e", "-t", "s.x", f"-Xisolation.level={isolation}", "-f", r"%o %s\n")
+            self.assertEqual([line for line in read.splitlines() if not line.endswith("later")], [f"{offset} {text}" for offset, text in records])
+
+    def assert_nothing_was_repeated(self, node):
+        """Also checks that no transaction is still open, which would hide a new one."""
+        super().assert_nothing_was_repeated(node)
+        kcat(bootstrap(node), "-P", "-t", "s.x", "-m", "60", "-Xtransactional.id=later", stdin=b"later\n")
+        eventually(lambda: node.payloads("s/x")[30:] == ["later"], "the new transaction")
