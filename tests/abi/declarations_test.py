@@ -42,7 +42,7 @@ def declarations():
 class ReleasedDeclarations(unittest.TestCase):
     def test_none_has_changed(self):
         current = set(declarations())
-        for release in "3522de02", "055c8a1a", "159045b9":
+        for release in "3522de02", "055c8a1a", "159045b9", "d7eadeb5":
             self.assertEqual(set((HERE / f"frozen/{release}.txt").read_text().splitlines()) - current, set(), release)
 
 

@@ -18,7 +18,7 @@ from tests.support.connector_files import toml
 from tests.support.daemon import Daemon
 
 HERE = Path(__file__).parent
-RELEASES = (HERE / "3522de02", HERE / "055c8a1a", HERE / "159045b9")
+RELEASES = (HERE / "3522de02", HERE / "055c8a1a", HERE / "159045b9", HERE / "d7eadeb5")
 
 
 class CurrentSdk(unittest.TestCase):
@@ -145,6 +145,10 @@ class SdkOf159045b9(SdkOf055c8a1a):
         self.deploy("blocks", "sink", "blocks_plugin", "t", file=str(self.daemon.root / "out.ndjson"))
         self.daemon.command("run", "--until-drained", "--strict")
         self.assertEqual(self.lines(), [[0, 100, ["id", "name"], {"id": "0", "name": "Zürich 0"}]])
+
+
+class SdkOfD7eadeb5(SdkOf159045b9):
+    release, version = RELEASES[3], "0.5.0"
 
 
 if __name__ == "__main__":
