@@ -12,12 +12,13 @@ import types
 import unittest
 from pathlib import Path
 
+from tests.compat import editions
 from tests.support.access import make_certificate
 from tests.support.command_line import BUILD, PROGRAM, main
 
 HERE = Path(__file__).parent
 # The files of each release set the keys that it added.
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 
 
 def dotted_keys(value, prefix=""):
@@ -107,15 +108,19 @@ class ReleasedConfiguration(unittest.TestCase):
         """A job file stores no derived setting, so a new default, offer or want changes running jobs. It needs a new edition."""
         for plugin, pinned in tomllib.loads((HERE / "edition-2.toml").read_text()).items():
             with self.subTest(plugin):
-                (connector,) = json.loads(self.assert_succeeds(HERE, "plugin", "inspect", plugin, "--json"))["connectors"]
-                self.assertEqual(edition_2_rules(tomllib.loads(connector["config_schema"].get("x-sluice-job", ""))), pinned)
+                self.assertEqual(edition_2_rules(editions.declaration_of(plugin)), pinned)
+
+    def test_edition_3_keeps_its_defaults(self):
+        for plugin, pinned in json.loads((HERE / "d7eadeb5/edition-3.json").read_text()).items():
+            with self.subTest(plugin):
+                self.assertEqual(editions.without_new_schemes(editions.rules(editions.declaration_of(plugin), 3), pinned), pinned)
 
     def test_a_job_file_keeps_its_connectors_and_topics(self):
         """The offsets and states of a running job belong to these names."""
-        root = self.copy("159045b9")
-        expansion = json.loads(self.assert_succeeds(root, "check", "jobs/every_key.toml", "--expand", "--json"))["expansion"]
-        found = {entry["definition"]["key"]: [entry["definition"][name] for name in ("edition", "streams")] for entry in expansion}
-        self.assertEqual(found, json.loads((root / "jobs/every_key.json").read_text()))
+        for root in map(self.copy, ("159045b9", "d7eadeb5")):
+            expansion = json.loads(self.assert_succeeds(root, "check", "jobs/every_key.toml", "--expand", "--json"))["expansion"]
+            found = {entry["definition"]["key"]: [entry["definition"][name] for name in ("edition", "streams")] for entry in expansion}
+            self.assertEqual(found, json.loads((root / "jobs/every_key.json").read_text()))
 
     def test_a_stored_connect_configuration_is_accepted(self):
         root = self.copy("159045b9")

@@ -6,7 +6,7 @@ from pathlib import Path
 from tests.compat import surface
 from tests.support.command_line import main
 
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 
 
 class ReleasedKafkaSurface(unittest.TestCase):

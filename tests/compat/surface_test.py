@@ -9,7 +9,7 @@ from tests.compat.observe import commands
 from tests.compat.observe.facts import Facts
 from tests.support.command_line import PROGRAM, main
 
-RELEASES = ("c36166b", "aeaeaf7", "3522de02", "055c8a1a", "159045b9")
+RELEASES = ("c36166b", "aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 
 
 def pins(release):

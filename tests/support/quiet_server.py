@@ -40,11 +40,11 @@ class _Threads(socketserver.ThreadingMixIn, http.server.HTTPServer):
 class QuietServer:
     """Serves from now on until stop(). `context`: an ssl.SSLContext, for https."""
 
-    def __init__(self, handler, context=None):
-        self.server = _Threads(("127.0.0.1", 0), handler)
+    def __init__(self, handler, context=None, address=("127.0.0.1", 0)):
+        self.server = _Threads(address, handler)
         if context is not None:
             self.server.socket = context.wrap_socket(self.server.socket, server_side=True)
-        self.url = f"{'http' if context is None else 'https'}://127.0.0.1:{self.server.server_port}/records"
+        self.url = f"{'http' if context is None else 'https'}://{address[0]}:{self.server.server_port}/records"
         self.thread = threading.Thread(target=self.server.serve_forever, name="quiet-server")
         self.thread.start()
 

@@ -32,9 +32,22 @@ class Loads(Observer):
         self.facts.note_json("sluice copy shop.db - --query SQL --json", f"exit={done.returncode}", done.stderr)
         self.facts["export: standard output"].add(word(done.stdout))
 
+    def sets_of_files(self):
+        (self.daemon.root / "daily").mkdir()
+        self.daemon.write("daily/orders.csv", ORDERS)
+        self.daemon.write("daily/people.json", '{"data": [{"name": "Ann", "age": 7}]}')
+        self.cli("copy daily daily.db --dry-run")
+        self.cli("copy daily daily.db")
+        self.daemon.write("daily/orders.csv", ORDERS + "3,80331,2026-04-02,7.50,true,\n")
+        self.cli("copy daily daily.db --new-files")
+        self.facts["copy: tables of a directory"].update(describe_sqlite(self.daemon.root / "daily.db"))
+        self.cli("copy daily.db people.json --table people")
+        self.facts["export: people.json"].add(word(self.daemon.read("people.json")))
+
 
 def observe(facts):
     with DemoDaemon({}) as daemon:
         scenario = Loads(facts, daemon, os.environ | {"XDG_STATE_HOME": str(daemon.root / "state"), "RUNTIME_DIRECTORY": str(daemon.root)})
         scenario.loads()
         scenario.exports()
+        scenario.sets_of_files()

@@ -1,17 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Job files of edition 2 that read a file into tables, files and HTTP requests, with `sluice run FILE --until-drained`.
+"""Job files that read a file into tables, files and HTTP requests, with `sluice run FILE --until-drained`.
 
 The job files and their input belong to the frozen samples, and must not change.
 """
+import contextlib
 import json
 import os
 import re
+import shutil
+import sqlite3
 import subprocess
 
 from tests.compat.states.local_samples import INPUT, reserve_input
-from tests.compat.states.postgres_mirror_samples import PostgresTarget
+from tests.compat.states.postgres_mirror_samples import PostgresTarget, StagedTarget
 from tests.compat.states.sample import Sample, pack
 from tests.compat.states.sql_dump import describe_sqlite
+from tests.compat.states.staged_job import LogJob, log_job
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 STAGE_ROWS = 20  # enough for a row block
@@ -32,7 +36,7 @@ CHOSEN = re.compile(r'(?<="id":")[0-9a-f]{32}:[^"]+|(?<="record_id":")\w+|(?<=ti
 
 
 class FileJob(PostgresTarget, Sample):
-    """The release delivered the first stage of the input, and read the second into its log while its sinks were disabled."""
+    """A job of edition 2. The release delivered the first stage of the input, and read the second into its log while its sinks were disabled."""
 
     edition: str  # the first line of the recorded job file
     input, header, transforms = "", "", ""
@@ -161,3 +165,48 @@ class PlainLog(FileJob):
 
     def line(self, number):
         return f'line {number} with "quotes", a \\ and ü'
+
+
+class Events(StagedTarget, LogJob):
+    file, jobs = "job-log-postgres.json.xz", {"shop.toml": log_job(StagedTarget.SINK)}
+
+    def output(self):
+        self.assert_each_line_once(self.sql("SELECT message FROM app").split("\n"), self.sql("SELECT bytes FROM web").split())
+        self.assertEqual(self.sql("""SELECT count(*) FROM app WHERE level = 'warn' AND ("user"->>'id')::int % 10 = 9"""), "8")
+        return self.described_tables()
+
+
+class Directory(StagedTarget, LogJob):
+    """Each job has a data directory of its own, beside that of the daemon."""
+
+    file, argument = "job-directory.json.xz", "."
+    jobs = {"orders.toml": f'edition = 3\n[source]\nplugin = "file_source"\npaths = ["orders.csv"]\n[sink]\n{StagedTarget.SINK}\n',
+            "logs.toml": log_job('plugin = "sqlite_sink"\npath = "out/logs.db"'),
+            "pyproject.toml": '[project]\nname = "no job"\n'}
+
+    def setUp(self):
+        super().setUp()
+        (INPUT / "out").mkdir()
+
+    def add(self, stage):
+        super().add(stage)
+        orders = INPUT / "orders.csv"
+        if stage == 3:
+            shutil.copyfile(orders, INPUT / "orders.csv.1")
+            orders.unlink()
+        with orders.open("a", encoding="utf-8") as file:
+            file.write("id,Unit Price,zip,day\n" * (stage in (0, 3)))
+            file.writelines(f"{n},19.90,01067,2024-02-03\n" for n in range(stage * self.ROWS, (stage + 1) * self.ROWS))
+
+    def output(self):
+        with contextlib.closing(sqlite3.connect(INPUT / "out/logs.db")) as logs:
+            self.assert_each_line_once(*([value for value, in logs.execute(query)] for query in ("SELECT message FROM app", "SELECT bytes FROM web")))
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT id) FROM orders WHERE zip = '01067' AND day < '2024-03-01'"), "80|80")
+        return self.described_tables() | describe_sqlite(INPUT / "out/logs.db")
+
+    def test_a_job_continues_by_itself(self):
+        self.argument = "orders.toml"
+        frozen = self.restore()
+        self.add(3)
+        self.run_job()
+        self.assertEqual(self.described_tables()["orders"], frozen["output"]["orders"])

@@ -63,6 +63,16 @@ class PostgresTarget:
         return {table: describe(table) for table in self.sql("SELECT relid::regclass FROM pg_stat_user_tables WHERE relname !~ '^sluice_'").split()}
 
 
+class StagedTarget(PostgresTarget):
+    """The destination of a StagedJob."""
+
+    SINK = 'plugin = "postgres_sink"\nurl = "${env:TARGET}"'
+    order = "1"
+
+    def variables(self):
+        return {"TARGET": self.settings["connection"]}
+
+
 class Job(PostgresTarget, SqlMirrorJob):
     pass
 

@@ -22,7 +22,7 @@ def rows(first, end):
 
 
 def releases():
-    return sorted({path.parent for path in HERE.glob("*/*.json")})
+    return sorted({path.parent for path in HERE.glob("*/*.json*")})
 
 
 def module_of(system):
@@ -46,10 +46,11 @@ def run(system, build, cases, prefix):
     return result.wasSuccessful() and result.testsRun > 0
 
 
-def pack(archive, root, *folders):
-    """Archives the data directory of a stopped daemon, and these folders beside it."""
-    catalogue.run("tar", "--create", "--xz", "--sparse", "--owner=0", "--group=0", "--numeric-owner", "--sort=name",
-                  *(f"--exclude=data/{skipped}" for skipped in ("plugins", "reserve", "LOCK")), "--file", archive, "--directory", root, "data", *folders)
+def pack(archive, root, *folders, data="data"):
+    """Archives the data directory of a stopped daemon, or a folder of such directories, and these folders beside it."""
+    skipped = [f"--exclude={data}/{job}{name}" for job in ("", "*/") for name in ("plugins", "reserve", "LOCK")]
+    catalogue.run("tar", "--create", "--xz", "--sparse", "--owner=0", "--group=0", "--numeric-owner", "--sort=name", *skipped,
+                  "--file", archive, "--directory", root, data, *folders)
 
 
 class Sample(catalogue.Case):

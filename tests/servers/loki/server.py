@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A stand-in for Loki's documented push API, because neither Debian nor conda-forge has the server. Usage: PORT"""
+"""A stand-in for Loki's documented push API, because neither Debian nor conda-forge has the server. Usage: PORT MAX_AGE_HOURS"""
 import http.server
 import json
 import re
@@ -42,7 +42,7 @@ def store(database, tenant, labels, at, line):
         return "error parsing labels"
     if len(line.encode()) > 256 << 10:
         return "Max entry size '262144' bytes exceeded"
-    if not -168 * HOUR < at - time.time_ns() < HOUR // 6:
+    if not -int(sys.argv[2]) * HOUR < at - time.time_ns() < HOUR // 6:
         return "timestamp too old or too new"
     if at < (newest or 0) - HOUR:
         return "entry too far behind"
@@ -51,15 +51,17 @@ def store(database, tenant, labels, at, line):
 
 
 class Loki(Server):
+    max_age_hours = 168  # Loki's reject_old_samples_max_age
+
     def sql(self, *query):
-        with closing(sqlite3.connect(self.directory / "loki.db", timeout=60)) as database:
+        with closing(sqlite3.connect(self.directory / "loki.db", timeout=60)) as database, database:
             return database.execute(*query).fetchall()
 
     def prepare(self):
         self.sql("CREATE TABLE entries (tenant, stream, at, line, PRIMARY KEY (tenant, stream, at, line))")
 
     def command(self):
-        return ["env", f"PYTHONPATH={Path(__file__).resolve().parents[3]}", sys.executable, "-m", __name__, self.port]
+        return ["env", f"PYTHONPATH={Path(__file__).resolve().parents[3]}", sys.executable, "-m", __name__, self.port, self.max_age_hours]
 
     def entries(self, tenant):
         """The labels and the line of each entry, by time."""
