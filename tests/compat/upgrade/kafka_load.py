@@ -3,9 +3,11 @@
 import itertools
 import subprocess
 import threading
+from pathlib import Path
 
 from tests.support.cluster import eventually
 from tests.support.history import PARTITIONS
+from tests.support.kafka_listener import kcat
 
 
 class KafkaClient:
@@ -88,6 +90,49 @@ class GroupConsumer(KafkaClient):
             eventually(lambda: committed(node, "readers") == [log[-1]["offset"] + 1 for log in logs], "the last commit")
         expected = {"{partition} {offset} {payload}".format(**record) for log in logs for record in log}
         eventually(lambda: set(self.output.read_text().splitlines()) == expected, "every record in the consumer's output")
+
+
+class TransactionalProducer:
+    """Runs transacting_app.py, which commits and aborts transactions in s/paid and s/held."""
+
+    def __init__(self, cluster):
+        for topic in "s/paid", "s/held":
+            cluster.nodes[0].create_topic(topic, partitions=2)
+        self.cluster, self.output = cluster, cluster.root / "transactions"
+        with self.output.open("wb") as output:  # only Debian's interpreter finds confluent_kafka
+            self.process = subprocess.Popen(["/usr/bin/python3", "-um", "tests.compat.upgrade.transacting_app", cluster.bootstrap()],
+                                            cwd=Path(__file__).resolve().parents[3], stdin=subprocess.PIPE, stdout=output, bufsize=0)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
+
+    def ended(self, topic, *outcomes):
+        assert not self.process.poll(), "the transactional producer failed"
+        lines = [line.split() for line in self.output.read_text().split("\n")[:-1]]
+        return [number for name, number, outcome in lines if name == topic and outcome in outcomes]
+
+    def await_progress(self, _):
+        """Also ends the transaction in s/held, which has been open since the previous call."""
+        paid, held = len(self.ended("s.paid", "committed")), len(self.ended("s.held", "committed", "aborted"))
+        self.process.stdin.write(b"\n")
+        eventually(lambda: len(self.ended("s.paid", "committed")) > paid + 2 and len(self.ended("s.held", "committed", "aborted")) > held,
+                   "new transactions")
+
+    def check(self):
+        self.process.stdin.close()
+        assert self.process.wait(120) == 0, "the transactional producer failed"
+        for topic in "paid", "held":
+            expected = self.ended(f"s.{topic}", "committed")
+            assert expected and self.ended(f"s.{topic}", "aborted"), f"s/{topic} needs both outcomes"
+            for node, partition in itertools.product(self.cluster.nodes, (0, 1)):
+                eventually(lambda: node.payloads(f"s/{topic}", partition) == expected, f"exactly the commits of s/{topic} on {node.name}")
+                read = kcat(self.cluster.bootstrap(), "-C", "-e", "-t", f"s.{topic}", "-p", str(partition), "-Xisolation.level=read_committed")
+                assert read.split() == expected, f"a Kafka consumer of s/{topic} read {read.split()} instead of {expected}"
+                eventually(lambda: committed(node, f"s.{topic}") == [int(expected[-1])], f"the offset of the last commit of s/{topic}")
 
 
 class Transactions:

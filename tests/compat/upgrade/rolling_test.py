@@ -11,7 +11,7 @@ import sys
 import threading
 from pathlib import Path
 
-from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer, Transactions
+from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer, TransactionalProducer, Transactions
 from tests.support import connect_api, kafka_configs, large_state, schema_registry
 from tests.support.block_job import BlockJob, block_entries
 from tests.support.cluster import ClusterTest, eventually
@@ -24,7 +24,7 @@ from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
 NEWEST_LEVEL = 5
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
 
@@ -254,6 +254,7 @@ class From3522de02(RollingUpgrade):
     """The load includes Kafka clients, a compacted topic and consumer groups."""
 
     cluster_type = KafkaCluster
+    client_types = (KeyedProducer, GroupConsumer)
 
     def setUp(self):
         self.cluster.remove()
@@ -262,7 +263,7 @@ class From3522de02(RollingUpgrade):
 
     def start_load(self):
         super().start_load()
-        self.clients = [self.enterContext(client(self.cluster)) for client in (KeyedProducer, GroupConsumer)]
+        self.clients = [self.enterContext(client(self.cluster)) for client in self.client_types]
         self.await_load(self.writers)
 
     def await_load(self, writers):
@@ -400,15 +401,15 @@ class From055c8a1a(From3522de02):
             large_state.check_every_step_once(self.nodes[0])
 
 
-class From159045b9(From055c8a1a, NoDowngrade):
-    """The releases also exchange row blocks, and run a job file that names no edition. Transactions begin with the new level."""
+class WithJobFile(From055c8a1a):
+    """The releases also exchange row blocks, and run a job file."""
 
     plugins = (*From055c8a1a.plugins, "file_source")
-    level = 4
+    edition = ""  # the file's first line
 
     def form(self, build):
         self.blocks = BlockJob(self.cluster)
-        self.cluster.deploy("ticks", '[source]\nplugin = "random_source"\n[sink]\nplugin = "null_sink"\n')
+        self.cluster.deploy("ticks", f'{self.edition}\n[source]\nplugin = "random_source"\n[sink]\nplugin = "null_sink"\n')
         super().form(build)
         self.transactions = Transactions(self.cluster)
         self.blocks.write(500)
@@ -418,17 +419,11 @@ class From159045b9(From055c8a1a, NoDowngrade):
     def roll(self, node, build, wipe=False):
         self.blocks.write(500)
         super().roll(node, build, wipe)
-        self.transactions.check_refusal(names_upgrade=all(each.build == NEW for each in self.nodes))
         self.blocks.check()
         for key in "ticks_source", "ticks_sink":
             eventually(lambda: node.post(f"connectors/{key}/move", node=node.name), "the move")
         end = eventually(lambda: node.get("topics/ticks/ticks"), "the job's topic")["partitions"][0]["next_offset"]
         eventually(lambda: node.delivered("ticks_sink") > end, "new records of the job")
-
-    def raise_level(self, node):
-        self.transactions.check_refusal(names_upgrade=True)
-        super().raise_level(node)
-        self.transactions.commit()
 
     def finish_upgrade(self):
         self.raise_level(self.nodes[2])
@@ -441,8 +436,35 @@ class From159045b9(From055c8a1a, NoDowngrade):
         self.assertTrue(eventually(lambda: self.nodes[0].get("connectors/ticks_sink/audit"), "the audit")["consistent"])
 
 
+class From159045b9(WithJobFile, NoDowngrade):
+    """Transactions begin with the new level."""
+
+    level = 4
+
+    def roll(self, node, build, wipe=False):
+        super().roll(node, build, wipe)
+        self.transactions.check_refusal(names_upgrade=all(each.build == NEW for each in self.nodes))
+
+    def raise_level(self, node):
+        self.transactions.check_refusal(names_upgrade=True)
+        super().raise_level(node)
+        self.transactions.commit()
+
+
+class FromD7eadeb5(WithJobFile):
+    """The load includes transactions. Both releases have the same feature level, so a rollback stays possible."""
+
+    client_types = (*WithJobFile.client_types, TransactionalProducer)
+    edition, level = "edition = 3", 5
+
+    def roll(self, node, build, wipe=False):
+        super().roll(node, build, wipe)
+        self.transactions.commit()
+
+
 def load_tests(loader, *_):
-    cases = {"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02, "055c8a1a": From055c8a1a, "159045b9": From159045b9}
+    cases = {"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02, "055c8a1a": From055c8a1a, "159045b9": From159045b9,
+             "d7eadeb5": FromD7eadeb5}
     return loader.loadTestsFromTestCase(cases[RELEASE])
 
 
