@@ -11,6 +11,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/readers/container_line.hpp"
+#include "connectors/lib/readers/limit_report.hpp"
 #include "connectors/lib/readers/line_input.hpp"
 
 namespace sluice::readers {
@@ -189,6 +190,11 @@ class ContainerDecoder final : public Decoder {
     return parts.empty() || (parts.docker == line.docker && parts.size() + line.body.size() <= options_.lines.max_line_bytes);
   }
 
+  // For a line that is not joined to `parts`: the limit that prevents it, or "" if the line is no part of that message.
+  [[nodiscard]] std::string_view exceeded_limit(const Joined& parts, const std::optional<ContainerLine>& line) const {
+    return line && line->docker == parts.docker ? size_limit_name(options_) : "";
+  }
+
   // Repeating it after kFull is safe, because each step that succeeded has removed its own cause.
   Step offer(const DecodedLine& line, Consumer& consumer) {
     const std::optional<ContainerLine> entry = parse(line.text);
@@ -199,7 +205,7 @@ class ContainerDecoder final : public Decoder {
     const std::optional<std::int64_t> time_us = entry && options_.multiline.enabled() ? rfc3339_to_us(entry->time) : std::nullopt;
     if (!release_overtaken(line.end_offset, time_us, streams_[1 - index], consumer)) return Step::kFull;
     const bool joinable = entry && !line.cut;
-    if (!(joinable && fits(stream.parts, *entry)) && !release(stream, consumer)) return Step::kFull;
+    if (!(joinable && fits(stream.parts, *entry)) && !release(stream, consumer, exceeded_limit(stream.parts, entry))) return Step::kFull;
     if (joinable && (entry->partial || !stream.parts.empty() || options_.multiline.enabled())) {
       // A run of NUL bytes before the line can be longer than a position's distances.
       const std::uint64_t start = std::max(scanned_, line.end_offset - std::min(line.end_offset, line.full_bytes + 8));
@@ -216,7 +222,7 @@ class ContainerDecoder final : public Decoder {
   bool release_overtaken(std::uint64_t offset, std::optional<std::int64_t> time_us, Stream& other, Consumer& consumer) {
     for (Stream& stream : streams_) {
       const bool far = stream.start() < offset && offset - stream.start() > kOvertakingBytes + 2 * options_.lines.max_line_bytes;
-      if (far && !release(stream, consumer)) return false;
+      if (far && !release(stream, consumer, "the limit on what the other stream writes meanwhile")) return false;
     }
     const std::int64_t timeout_us = std::chrono::microseconds(options_.multiline.timeout()).count();
     const bool timed_out = time_us && other.last_time_us && *time_us - *other.last_time_us >= timeout_us;
@@ -227,19 +233,19 @@ class ContainerDecoder final : public Decoder {
   bool settle(Stream& stream, Consumer& consumer) {
     if (stream.parts.empty() || stream.parts.partial) return true;
     if (!options_.multiline.enabled()) return emit(stream, stream.parts, consumer);
-    if (continues(stream.group, stream.parts)) {
+    if (std::string_view limit; continues(stream.group, stream.parts, limit)) {
       stream.group.add_message(stream.parts);
     } else {
-      if (!emit(stream, stream.group, consumer)) return false;
+      if (!emit(stream, stream.group, consumer, limit)) return false;
       stream.group = std::move(stream.parts);
     }
     stream.parts = {};
     return true;
   }
 
-  [[nodiscard]] bool continues(const Joined& group, const Joined& message) {
-    if (group.empty() || group.docker != message.docker || group.size() + message.body.size() >= options_.lines.max_line_bytes)
-      return false;
+  // Sets `limit` if only a limit keeps the message out of the group.
+  [[nodiscard]] bool continues(const Joined& group, const Joined& message, std::string_view& limit) {
+    if (group.empty() || group.docker != message.docker) return false;
     std::string_view text = message.body;
     if (message.docker) {
       try {
@@ -249,7 +255,10 @@ class ContainerDecoder final : public Decoder {
       }
       while (text.ends_with('\n') || text.ends_with('\r')) text.remove_suffix(1);
     }
-    return options_.multiline.continues(text, group.messages);
+    if (!options_.multiline.continues(text)) return false;
+    const bool is_full = group.size() + message.body.size() >= options_.lines.max_line_bytes;
+    limit = is_full ? size_limit_name(options_) : options_.multiline.exceeded_limit(group.messages);
+    return limit.empty();
   }
 
   Step complete_stream(std::size_t index, std::string_view head, Position& position, Consumer& consumer) {
@@ -263,15 +272,16 @@ class ContainerDecoder final : public Decoder {
       if (!line) return Step::kWaiting;
       const std::optional<ContainerLine> entry = parse(line->text);
       if ((entry ? entry->stream : kStderr) != index) continue;
-      if (!entry || line->cut || !fits(message, *entry)) return release(stream, consumer) ? Step::kMore : Step::kFull;
+      if (!entry || line->cut || !fits(message, *entry))
+        return release(stream, consumer, exceeded_limit(message, entry)) ? Step::kMore : Step::kFull;
       message.add_part(*entry, 0, lines.had_return());
       end = line->end_offset;
     }
-    if (continues(stream.group, message)) {
+    if (std::string_view limit; continues(stream.group, message, limit)) {
       Joined group = stream.group;
       group.add_message(message);
       message = std::move(group);
-    } else if (!emit(stream, stream.group, consumer)) {
+    } else if (!emit(stream, stream.group, consumer, limit)) {
       return Step::kFull;
     }
     if (!emit(stream, message, consumer)) return Step::kFull;
@@ -282,13 +292,17 @@ class ContainerDecoder final : public Decoder {
     return Step::kMore;
   }
 
-  bool release(Stream& stream, Consumer& consumer) { return emit(stream, stream.group, consumer) && emit(stream, stream.parts, consumer); }
+  bool release(Stream& stream, Consumer& consumer, std::string_view split_by) {
+    return emit(stream, stream.group, consumer) && emit(stream, stream.parts, consumer, split_by);
+  }
 
   // Clears `joined` if the consumer takes it.
-  bool emit(Stream& stream, Joined& joined, Consumer& consumer) const {
+  bool emit(Stream& stream, Joined& joined, Consumer& consumer, std::string_view split_by = {}) const {
     if (joined.empty()) return true;
     const std::string text = joined.text();
-    if (!consumer.consume({.text = text, .end_offset = scanned_, .partial = joined.partial, .continued = stream.continued})) return false;
+    if (!consumer.consume(
+            {.text = text, .end_offset = scanned_, .partial = joined.partial, .continued = stream.continued, .split_by = split_by}))
+      return false;
     stream.continued = joined.partial;
     joined = {};
     return true;

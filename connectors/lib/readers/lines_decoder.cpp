@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // One record per line, or per group of lines.
+#include "connectors/lib/readers/limit_report.hpp"
 #include "connectors/lib/readers/line_input.hpp"
 
 namespace sluice::readers {
@@ -52,12 +53,22 @@ class LinesDecoder final : public Decoder {
 
  private:
   [[nodiscard]] bool continues_group(const DecodedLine& line) const {
-    if (line.cut || group_.size() + line.text.size() >= options_.lines.max_line_bytes) return false;
-    return joins_quotes_ ? quoted_ && lines_ < kQuotedLinesMax : options_.multiline.continues(line.text, lines_);
+    return !line.cut && (joins_quotes_ ? quoted_ : options_.multiline.continues(line.text));
+  }
+
+  // The limit that keeps the line out of its group, or "".
+  [[nodiscard]] std::string_view exceeded_limit(const DecodedLine& line) const {
+    if (group_.size() + line.text.size() >= options_.lines.max_line_bytes) return size_limit_name(options_);
+    if (joins_quotes_) return lines_ < kQuotedLinesMax ? "" : "the limit of 1000 lines in a quoted cell";
+    return options_.multiline.exceeded_limit(lines_);
   }
 
   Step offer(const DecodedLine& line, Consumer& consumer) {
-    if (lines_ > 0 && !continues_group(line) && !emit_group(consumer)) return Step::kFull;
+    if (lines_ > 0) {
+      const bool continues = continues_group(line);
+      const std::string_view limit = continues ? exceeded_limit(line) : "";
+      if ((!continues || !limit.empty()) && !emit_group(consumer, limit)) return Step::kFull;
+    }
     // The late newline of a partial line is not an empty line.
     if (input_.mid_line() && line.full_bytes == 0 && lines_ == 0) {
       input_.advance(line.end_offset);
@@ -76,9 +87,13 @@ class LinesDecoder final : public Decoder {
     return step;
   }
 
-  bool emit_group(Consumer& consumer) {
+  bool emit_group(Consumer& consumer, std::string_view split_by = {}) {
     if (lines_ == 0) return true;
-    if (!consumer.consume({.text = group_, .end_offset = group_end_, .partial = !terminated_ || quoted_, .continued = input_.mid_line()})) {
+    if (!consumer.consume({.text = group_,
+                           .end_offset = group_end_,
+                           .partial = !terminated_ || quoted_,
+                           .continued = input_.mid_line(),
+                           .split_by = split_by})) {
       return false;
     }
     input_.advance(group_end_);

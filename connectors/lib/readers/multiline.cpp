@@ -12,7 +12,8 @@ void MultilineConfig::bind(Binding<MultilineConfig>& b) {
              "Alternative to start_pattern. A matching line joins the previous record.");
   b.optional("timeout", &MultilineConfig::timeout, std::chrono::seconds(5), {Duration(1), std::chrono::hours(24)},
              "The last record is delivered once the file has been unmodified for this long.");
-  b.optional("max_lines", &MultilineConfig::max_lines, 1000, {1, 1'000'000}, "Maximum lines per record. Further lines start a new record.");
+  b.optional("max_lines", &MultilineConfig::max_lines, 1000, {1, 1'000'000},
+             "Maximum lines per record. Further lines start a new record, with a warning.");
 }
 
 MultilineRule::MultilineRule(const MultilineConfig& config)
@@ -30,8 +31,8 @@ MultilineRule::MultilineRule(const MultilineConfig& config)
   }
 }
 
-bool MultilineRule::continues(std::string_view line, std::uint32_t lines_so_far) const {
-  return lines_so_far < max_lines_ && re2::RE2::PartialMatch({line.data(), line.size()}, *pattern_) == match_continues_;
+bool MultilineRule::continues(std::string_view line) const {
+  return re2::RE2::PartialMatch({line.data(), line.size()}, *pattern_) == match_continues_;
 }
 
 }  // namespace sluice::readers

@@ -32,7 +32,9 @@ class MultilineRule {
 
   [[nodiscard]] bool enabled() const { return pattern_ != nullptr; }
   [[nodiscard]] Duration timeout() const { return timeout_; }
-  [[nodiscard]] bool continues(std::string_view line, std::uint32_t lines_so_far) const;
+  [[nodiscard]] bool continues(std::string_view line) const;
+  // The setting that keeps a record of that many lines from growing, or "".
+  [[nodiscard]] std::string_view exceeded_limit(std::uint32_t lines) const { return lines < max_lines_ ? "" : "`multiline.max_lines`"; }
 
  private:
   std::shared_ptr<const re2::RE2> pattern_;

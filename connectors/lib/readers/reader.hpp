@@ -112,6 +112,7 @@ struct Record {
   std::string_view bad_row = {};       // the value of kBadRowHeader
   std::string_view json_nulls = {};    // the value of kJsonNullsHeader
   std::string_view table_schema = {};  // the value of cdc::kTableSchemaHeader, if the file knows its types
+  std::string_view split_by = {};      // the limit that has ended the record early; its rest is in the next record
   CellRow* csv_row = nullptr;          // replaces `text` if the consumer takes_cells()
 };
 

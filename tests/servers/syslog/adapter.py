@@ -128,6 +128,7 @@ class Source(catalogue.SourceCase):
         self.listen({"max_message_bytes": "1KiB", "fallback_encoding": "windows-1252"})
         self.write(b"<1>" + "é".encode() * 5000 + b"\r\n<1>caf\xe9")
         self.assertIn("syslog.truncated", str(self.records(2)[0]["headers"]))
+        self.wait(lambda: [(found["code"], found["lasting"]) for found in self.status()["conditions"]] == [("syslog.truncated", True)], "the warning")
         for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
             with closing(logging.handlers.SysLogHandler(("127.0.0.1", self.server.sluice_port), socktype=kind)) as handler:
                 handler.emit(logging.makeLogRecord({"msg": "python"}))

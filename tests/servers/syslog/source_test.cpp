@@ -55,9 +55,15 @@ TEST(SyslogFramer, MixedFramingsAtEveryReadSize) {
   using namespace std::string_literals;
   const std::string stream = "\xEF\xBB\xBF<0>bom\r\n\n6 <1>a\nb\n<2>nul\0"s + "404 <html>\n<3>0123456789abcdef\n19 <4>0123456789abcdef" +
                              "<5>0123456789abc\r\n9999999999 <6>\n9 <7>cut";
-  const std::vector<Message> expected = {
-      {"<0>bom"},           {"<1>a\nb"},        {"<2>nul"},      {"404 <html>"}, {"<3>0123456789abc", true}, {"<4>0123456789abc", true},
-      {"<5>0123456789abc"}, {"9999999999 <6>"}, {"<7>cut", true}};
+  const std::vector<Message> expected = {{"<0>bom"},
+                                         {"<1>a\nb"},
+                                         {"<2>nul"},
+                                         {"404 <html>"},
+                                         {"<3>0123456789abc", true, true},
+                                         {"<4>0123456789abc", true, true},
+                                         {"<5>0123456789abc"},
+                                         {"9999999999 <6>"},
+                                         {"<7>cut", true}};
   for (std::size_t size = 1; size <= stream.size(); ++size) {
     Framer framer(16);
     std::vector<Message> found;

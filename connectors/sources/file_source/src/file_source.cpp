@@ -112,14 +112,14 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
              "Which compressed files to read and to drop from the default `exclude`. `auto` is gzip and zstd, detected by content. "
              "Such a file is read once it is complete and its checksum matches. Other formats are skipped.");
   b.alias("gzip", "compression", {{"true", "gzip"}, {"false", "none"}});
-  b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 1 * kMiB, {Size{1}, 64 * kMiB},
+  b.optional("max_line_bytes", &FileSourceConfig::max_line_bytes, 8 * kMiB, {Size{1}, 64 * kMiB},
              "Maximum size of a line, multiline record, CSV row or JSON value. "
-             "A longer multiline record continues in a new record. The connector's failure policy applies to a record above the "
-             "daemon's `max_record_bytes`.");
+             "A longer multiline record continues in a new record, with a warning. The connector's failure policy applies to a "
+             "record above the daemon's `max_record_bytes`, as it does to a line that is cut at the default.");
   b.optional("long_line", &FileSourceConfig::long_line, readers::LongLine::kCut,
              "Whether to truncate a longer line, skip it, or stop with an error. "
              "A cut line has its original length in the header `file.line_bytes`. The counters are cut_lines_total and "
-             "skipped_lines_total, and a skipped line is only a warning. `stop` fails a one-off job; a daemon keeps retrying, which "
+             "skipped_lines_total, and both raise a warning. `stop` fails a one-off job; a daemon keeps retrying, which "
              "can block other files.");
   b.optional("partial_line_wait", &FileSourceConfig::partial_line_wait, "5m", {.min = 1, .max = 64},
              "A last line without a newline is delivered once the file has been unmodified for this long. A duration or `never`. "

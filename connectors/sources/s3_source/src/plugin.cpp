@@ -15,6 +15,8 @@ constexpr sluice::Code kS3SourceCodes[] = {
     {"s3.no_objects", sluice::CodeKind::kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
     {"s3.object_changed", sluice::CodeKind::kConflict,
      "A one-off job found that an object was deleted or replaced after it was read. Its records stay at the destination."},
+    {"s3.record_split", sluice::CodeKind::kInvalidInput,
+     "A container message or a quoted cell in an S3 object exceeded a limit, and became several records."},
     {"s3.too_many_objects", sluice::CodeKind::kRetry, "s3_source tracks `max_objects` objects and reads no more until some are removed."},
     {"s3.unreadable", sluice::CodeKind::kRetry, "An S3 object is binary, corrupt, archived or not accessible."},
     {"s3.unverified", sluice::CodeKind::kRetry,

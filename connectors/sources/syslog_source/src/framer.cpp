@@ -73,7 +73,7 @@ void Framer::datagram(std::string_view bytes, std::vector<Message>& out) {
 void Framer::keep(std::string_view bytes) {
   const std::size_t capacity = max_bytes_ - std::min(max_bytes_, message_.text.size());
   message_.text += bytes.substr(0, capacity);
-  if (bytes.find_first_not_of(kTrailers, capacity) != std::string_view::npos) message_.truncated = true;
+  if (bytes.find_first_not_of(kTrailers, capacity) != std::string_view::npos) message_.truncated = message_.too_long = true;
 }
 
 void Framer::emit(std::vector<Message>& out) {

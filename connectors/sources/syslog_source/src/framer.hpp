@@ -12,6 +12,7 @@ namespace sluice::syslog_source {
 struct Message {
   std::string text{};
   bool truncated = false;
+  bool too_long = false;  // the size limit has truncated it
 
   friend bool operator==(const Message&, const Message&) = default;
 };

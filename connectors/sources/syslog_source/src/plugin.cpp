@@ -14,6 +14,8 @@ constexpr sluice::Code kSyslogSourceCodes[] = {
     {"syslog.tls", sluice::CodeKind::kInvalidInput,
      "syslog_source cannot load a TLS file. Check that the files are readable PEM and belong together. `sluice reload` loads a renewed "
      "certificate."},
+    {"syslog.truncated", sluice::CodeKind::kInvalidInput,
+     "A syslog message exceeded `max_message_bytes`, and only its start was stored. Raise it, and run `sluice connector acknowledge`."},
 };
 
 SLUICE_PLUGIN("syslog_source", SLUICE_SDK_VERSION, sluice::syslog_source::SyslogSource);

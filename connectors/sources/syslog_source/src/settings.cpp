@@ -13,7 +13,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("protocol", &Settings::protocol, Protocol::kBoth, "Transports to accept. TLS requires `tcp`.");
   b.optional("fallback_encoding", &Settings::fallback_encoding, "binary",
              "Encoding of messages that are not UTF-8: an iconv name such as windows-1252, or binary to keep the bytes.");
-  b.optional("max_message_bytes", &Settings::max_message_bytes, 64 * kKiB, {1 * kKiB, 4 * kMiB}, "A longer message is truncated.");
+  b.optional("max_message_bytes", &Settings::max_message_bytes, 64 * kKiB, {1 * kKiB, 4 * kMiB},
+             "A longer message is truncated, with a warning.");
   b.optional("queue_bytes", &Settings::queue_bytes, 4 * kMiB, {64 * kKiB, 1 * kGiB},
              "Reading pauses when this much is waiting to be stored. Also the requested size of the UDP receive buffer.");
   b.optional("max_connections", &Settings::max_connections, 512, {1, 10'000}, "Maximum open TCP connections. Further senders wait.");

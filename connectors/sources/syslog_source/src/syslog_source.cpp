@@ -56,11 +56,19 @@ void SyslogSource::poll(const PollRequest& request, SourceWriter& writer) {
   const bool drain_unfinished = request.draining && (!pending_.empty() || context_.cancelled());
   has_state_ = has_state_ || drain_unfinished;
   if (has_state_) writer.set_state(drain_unfinished ? kDrainingHeading : kStateHeading);
+  std::string_view too_long_from;
   for (std::size_t i = emitted_; i < pending_.size(); ++i) {
     auto& [message, sender] = pending_[i];
     const Format format = decode(message);
     const std::span<const Header> headers(&truncated, message.truncated ? 1U : 0U);
     if (writer.append({.key = sender, .payload = message.text, .headers = headers, .format = format}) == AppendResult::kFull) break;
+    if (message.too_long) too_long_from = sender;
+  }
+  if (!too_long_from.empty()) {
+    context_.raise_condition({"syslog.truncated", "", Severity::kWarning,
+                              fmt::format("messages longer than max_message_bytes ({}) were truncated, the last one from {}",
+                                          format_size(settings_.max_message_bytes), too_long_from),
+                              "Raise `max_message_bytes`. The truncated records have the header syslog.truncated."});
   }
   if (!writer.expects_result()) return;
   emitted_ += writer.handed_out();

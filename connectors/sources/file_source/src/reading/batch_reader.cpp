@@ -5,11 +5,13 @@
 #include <xxhash.h>
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/change/headers.hpp>
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/cell_row.hpp"
+#include "connectors/lib/readers/limit_report.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -65,6 +67,9 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
     if (!survey_files(now)) return {.more = true};
     Result result = read_round(request, now, undo);
     files_.csv_columns().report(context_, "file");
+    for (std::optional<Condition>* warning : {&long_line_, &split_record_}) {
+      if (const std::optional<Condition> due = std::exchange(*warning, std::nullopt)) readers::report_limit(context_, *due);
+    }
     if (writer.handed_out() == 0) return result;
     const std::string state = encode_state(files_.state());
     writer.set_state(state);
@@ -175,7 +180,19 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now, Un
 
 bool BatchReader::consume(const readers::Record& record) {
   const BlockWriter::Added added = blocks_.is_active() ? blocks_.add(record) : BlockWriter::Added::kNeedsRecord;
-  return added == BlockWriter::Added::kNeedsRecord ? append_record(record) : added == BlockWriter::Added::kYes;
+  const bool is_taken = added == BlockWriter::Added::kNeedsRecord ? append_record(record) : added == BlockWriter::Added::kYes;
+  if (is_taken) note_limits(record);
+  return is_taken;
+}
+
+void BatchReader::note_limits(const readers::Record& record) {
+  if (!record.split_by.empty()) split_record_ = readers::split_warning("file", file_->path(), record);
+  if (record.partial || record.continued) awaits_split_rest_ = record.partial && !record.split_by.empty();
+  if (record.uncut_bytes == 0) return;
+  long_line_ = {"file.line_cut", "", Severity::kWarning,
+                fmt::format("lines longer than max_line_bytes ({}) were cut; the last one has {} bytes and ends at byte {} of {}",
+                            files_.options().tail.scan.lines.max_line_bytes, record.uncut_bytes, record.end_offset, file_->path()),
+                "Raise `max_line_bytes` to read such lines whole. A record can have up to 8 MiB."};
 }
 
 SourceRecord BatchReader::envelope() const {
@@ -204,7 +221,7 @@ bool BatchReader::append_record(const readers::Record& record) {
   const AppendResult result = writer_->append(out, route_);
   while (headers_.size() > 1) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
-  if (record.continued && files_.options().tail.is_one_off) {
+  if (record.continued && !awaits_split_rest_ && files_.options().tail.is_one_off) {
     context_.set_condition({"file.partial_line", "continued", Severity::kWarning,
                             fmt::format("a line of {} was split into two records, because its start was delivered earlier", file_->path()),
                             "The records have the headers file.partial and file.continued. Run the job only on complete files."});
@@ -214,10 +231,9 @@ bool BatchReader::append_record(const readers::Record& record) {
 
 void BatchReader::line_skipped() {
   skipped_lines_.add();
-  if (!files_.options().tail.is_one_off) return;
-  context_.set_condition({"file.line_too_long", "", Severity::kWarning,
-                          fmt::format("lines longer than max_line_bytes were skipped, the last one in {}", file_->path()),
-                          "Raise max_line_bytes to read them."});
+  long_line_ = {"file.line_too_long", "", Severity::kWarning,
+                fmt::format("lines longer than max_line_bytes were skipped, the last one in {}", file_->path()),
+                "Raise max_line_bytes to read them."};
 }
 
 void BatchReader::warn(std::string_view text) {

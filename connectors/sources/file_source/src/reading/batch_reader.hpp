@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include <sluice/source.hpp>
@@ -48,6 +49,7 @@ class BatchReader final : private readers::Consumer {
   // The key, headers and timestamp of the next record.
   [[nodiscard]] SourceRecord envelope() const;
   [[nodiscard]] bool append_record(const readers::Record& record);
+  void note_limits(const readers::Record& record);
   void line_skipped() override;
   void warn(std::string_view text) override;
   static void rewind(Undo& undo);
@@ -61,12 +63,15 @@ class BatchReader final : private readers::Consumer {
   FileId last_served_;
   std::weak_ptr<TrackedFile> last_full_;
   std::weak_ptr<TrackedFile> last_compressed_;
+  bool awaits_split_rest_ = false;  // file.record_split explains the next continued record
 
   // Valid during fill.
   SourceWriter* writer_ = nullptr;
   const TrackedFile* file_ = nullptr;
   std::vector<Header> headers_;
   Route route_;
+  std::optional<Condition> long_line_;  // the warnings about the last such line and record
+  std::optional<Condition> split_record_;
 };
 
 }  // namespace sluice::file_source

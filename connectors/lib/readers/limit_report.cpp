@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/limit_report.hpp"
+
+#include <fmt/format.h>
+
+namespace sluice::readers {
+
+std::string_view size_limit_name(const Options& options) {
+  return options.has_line_setting ? "`max_line_bytes`" : "the size limit";
+}
+
+Condition split_warning(std::string_view prefix, std::string_view input, const Record& record) {
+  return {
+      .code = fmt::format("{}.record_split", prefix),
+      .text = fmt::format("records that exceed {} were split, the last one in {} at byte {}", record.split_by, input, record.end_offset),
+      .hint = record.split_by.starts_with('`') ? "Check that these lines belong together, and raise the limit to keep them in one record."
+                                               : "Check the input for a quote or a message that never ends."};
+}
+
+void report_limit(const Context& context, const Condition& warning) {
+  if (context.is_one_off()) {
+    context.set_condition(warning);
+  } else {
+    context.raise_condition(warning);
+  }
+}
+
+}  // namespace sluice::readers

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// The warnings about input that a limit has cut, split or skipped.
+#pragma once
+
+#include <string_view>
+
+#include <sluice/context.hpp>
+
+#include "connectors/lib/readers/reader.hpp"
+
+namespace sluice::readers {
+
+// The value of Record::split_by for a record that has reached `lines.max_line_bytes`.
+[[nodiscard]] std::string_view size_limit_name(const Options& options);
+
+// The warning PREFIX.record_split about a record that has Record::split_by. `input` is its path or key.
+[[nodiscard]] Condition split_warning(std::string_view prefix, std::string_view input, const Record& record);
+
+// Shows the warning in the summary of a one-off job. A daemon keeps it until it is acknowledged, because the input is not read again.
+void report_limit(const Context& context, const Condition& warning);
+
+}  // namespace sluice::readers
