@@ -13,6 +13,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <utility>
 
 #include <fmt/format.h>
@@ -42,11 +43,18 @@ sigset_t handled_signals() {
   return set;
 }
 
-// The next signal, or 0 if there is none.
-int take_signal(int descriptor) {
+struct TakenSignal {
+  int number = 0;             // 0 if none is pending
+  bool is_forwarded = false;  // by the `sluice` command that has started this process
+};
+
+TakenSignal take_signal(int descriptor) {
   signalfd_siginfo info{};
-  if (read(descriptor, &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return 0;
-  return static_cast<int>(info.ssi_signo);
+  if (read(descriptor, &info, sizeof info) != static_cast<ssize_t>(sizeof info)) return {};
+  std::error_code ignored;
+  return {static_cast<int>(info.ssi_signo),
+          static_cast<pid_t>(info.ssi_pid) == getppid() &&
+              std::filesystem::equivalent(fmt::format("/proc/{}/exe", info.ssi_pid), "/proc/self/exe", ignored)};
 }
 
 std::string signal_name(int signal) {
@@ -105,7 +113,8 @@ Departure::Reason Departure::wait(const std::function<void()>& on_hangup) {
     std::array<pollfd, 2> watched{{{.fd = signals_, .events = POLLIN, .revents = 0}, {.fd = wake_, .events = POLLIN, .revents = 0}}};
     poll(watched.data(), watched.size(), -1);
     if (auto error = take_fatal()) return {.signal = {}, .fatal = std::move(error)};
-    const int signal = take_signal(signals_);
+    const auto [signal, is_forwarded] = take_signal(signals_);
+    first_is_forwarded_ = is_forwarded;
     if (signal == SIGHUP && on_hangup) on_hangup();
     if (signal == SIGTERM || signal == SIGINT) return {.signal = signal_name(signal)};
   }
@@ -132,7 +141,7 @@ void Departure::guard_start(const std::function<void()>& tidy) {
     std::array<pollfd, 2> watched{{{.fd = signals_, .events = POLLIN, .revents = 0}, {.fd = quit_, .events = POLLIN, .revents = 0}}};
     poll(watched.data(), watched.size(), -1);
     if (watched[1].revents != 0) return;
-    const int signal = take_signal(signals_);
+    const int signal = take_signal(signals_).number;
     if (signal != SIGTERM && signal != SIGINT) continue;
     logging::Logger().info("{} during log recovery: exiting; recovery will run again at the next start", signal_name(signal));
     tidy();
@@ -154,7 +163,7 @@ void Departure::release_signals() {
 }
 
 void Departure::guard(std::chrono::steady_clock::time_point deadline) {
-  for (;;) {
+  for (bool has_duplicate = false;;) {
     std::array<pollfd, 3> watched{{{.fd = signals_, .events = POLLIN, .revents = 0},
                                    {.fd = wake_, .events = POLLIN, .revents = 0},
                                    {.fd = quit_, .events = POLLIN, .revents = 0}}};
@@ -165,8 +174,9 @@ void Departure::guard(std::chrono::steady_clock::time_point deadline) {
       fmt::print(stderr, "sluice: {}\n", error->to_string());
       leave(ExitCode::kFatal, false);
     }
-    const int signal = take_signal(signals_);
-    if (signal == SIGTERM || signal == SIGINT) {
+    // A service manager may signal both a copy and its child, to which the copy forwards the same request.
+    const auto [signal, is_forwarded] = take_signal(signals_);
+    if ((signal == SIGTERM || signal == SIGINT) && (is_forwarded == first_is_forwarded_ || std::exchange(has_duplicate, true))) {
       fmt::print(stderr, "sluice: a second {}: exiting immediately, without draining\n", signal_name(signal));
       leave(ExitCode::kFailure, false);
     }

@@ -59,6 +59,7 @@ class Departure {
   int signals_ = -1;
   int wake_ = -1;
   int quit_ = -1;
+  bool first_is_forwarded_ = false;  // written before watch()
   std::mutex mutex_;
   std::optional<Error> fatal_;
   std::atomic<const char*> step_ = "drain";

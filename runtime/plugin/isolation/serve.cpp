@@ -9,6 +9,7 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <exception>
@@ -102,18 +103,37 @@ void send_table(const plugin::TableStatus& table, bool is_set) {
   send_event(event, 0);
 }
 
+// A service manager may signal every process of the service, but the daemon needs this one until it has drained, and then kills it.
+// SIG_IGN would pass to the programs that the plugin starts. A handler ends at exec, and lets the signal end a forked child.
+void survive_stop_signals() {
+  static const pid_t kServer = ::getpid();
+  struct sigaction action{};
+  action.sa_flags = SA_RESTART;
+  action.sa_handler = [](int number) {
+    if (::getpid() == kServer) return;
+    (void)std::signal(number, SIG_DFL);
+    (void)std::raise(number);
+  };
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) ::sigaction(number, &action, nullptr);
+}
+
 class Server {
  public:
   Server(std::filesystem::path file, SharedArea area) : file_(std::move(file)), area_(std::move(area)) {}
 
   int run() {
-    std::thread events([this] { take_events(); });
-    std::thread cancels([this] { take_cancel(); });
-    const int code = take_calls();
-    ::shutdown(kEventsFd, SHUT_RD);
-    events.join();
-    cancels.join();
-    served_.reset();
+    int code = EXIT_FAILURE;
+    // The kernel delivers a signal for the process to its main thread, where it would interrupt the plugin's system calls.
+    std::thread calls([this, &code] {
+      crash::trace_crashes();
+      std::thread cancels([this] { take_cancel(); });
+      code = take_calls();
+      ::shutdown(kEventsFd, SHUT_RD);
+      cancels.join();
+      served_.reset();
+    });
+    take_events();
+    calls.join();
     return code;
   }
 
@@ -284,7 +304,7 @@ class Server {
 
 int serve(const std::filesystem::path& file, std::uint64_t memory_bytes_max) {
   (void)::setpriority(PRIO_PROCESS, 0, kNice);
-  crash::trace_crashes();
+  survive_stop_signals();
   // Writable memory, not addresses: some runtimes reserve terabytes of those. Sanitizers map their shadow writable.
   if (std::string_view(SLUICE_ABI_SANITIZER_TAG).empty()) {
     const rlimit wanted{memory_bytes_max, memory_bytes_max};

@@ -568,7 +568,12 @@ def main() -> None:
     # Both handlers print the traceback and then let the signal end the process, even while it runs C code.
     faulthandler.enable(all_threads=False)
     faulthandler.register(signal.SIGALRM, all_threads=False, chain=True)
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    # The daemon needs this process while it drains. Unlike SIG_IGN, a handler ends at exec. A forked child gets the default too.
+    stops, mask = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP), signal.pthread_sigmask
+    for number in stops:
+        signal.signal(number, lambda *_: None)
+    os.register_at_fork(before=lambda: mask(signal.SIG_BLOCK, stops), after_in_parent=lambda: mask(signal.SIG_UNBLOCK, stops),
+                        after_in_child=lambda: ([signal.signal(each, signal.SIG_DFL) for each in stops], mask(signal.SIG_UNBLOCK, stops)))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     script = Script(channel.exchange(b""))
     signal.setitimer(signal.ITIMER_REAL, max(script.timeout, LOAD_SECONDS_MIN))

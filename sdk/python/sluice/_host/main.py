@@ -22,6 +22,7 @@ from .plugin import BadPlugin, Plugin, id_of, kind_of
 from .server import Server
 
 _RESPONSE_FD = 3
+_STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
 def _refusal(code: str, message: str) -> dict[str, Any]:
@@ -98,8 +99,29 @@ def _end_descendants_with_this_process() -> None:
     os.close(this_process)
 
 
+def _survive_stop_signals() -> None:
+    """A service manager may signal every process of the service, but the daemon needs this one until it has drained, and then kills it.
+
+    SIG_IGN would pass to the programs that the connector starts. A handler ends at exec, and a forked child gets the previous one back."""
+    previous = {number: signal.signal(number, lambda *_: None) for number in _STOP_SIGNALS}
+    for number in _STOP_SIGNALS:
+        signal.siginterrupt(number, False)
+    _end_descendants_with_this_process()  # here, so that the watcher keeps the handlers
+
+    def unblock() -> None:
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, _STOP_SIGNALS)
+
+    def restore() -> None:
+        while previous:
+            signal.signal(*previous.popitem())
+        unblock()
+
+    # Python discards a signal that reaches a child before restore() has run.
+    os.register_at_fork(before=lambda: signal.pthread_sigmask(signal.SIG_BLOCK, _STOP_SIGNALS), after_in_parent=unblock, after_in_child=restore)
+
+
 def _serve(file: Path, memory_bytes_max: int) -> None:
-    _end_descendants_with_this_process()
+    _survive_stop_signals()
     os.nice(10)  # as for any plugin process
     hard = resource.getrlimit(resource.RLIMIT_DATA)[1]
     limit = memory_bytes_max if hard == resource.RLIM_INFINITY else min(memory_bytes_max, hard)
