@@ -10,6 +10,9 @@
 
 namespace sluice::logging {
 
+// Writes a line that has only fixed words and counts, without masking. A mask there would reveal which word is a secret.
+void write_public(Level level, std::string_view message);
+
 // Writes a line of level info, even if the configured level is higher. The caller masks secrets.
 void write_at_any_level(std::string_view message);
 

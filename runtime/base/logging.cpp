@@ -73,11 +73,11 @@ class LogWriter {
   }
   [[nodiscard]] bool enabled(Level level) const { return level >= level_.load(std::memory_order_relaxed); }
 
-  void write(Level level, std::string_view connector, std::string_view message) {
+  void write(Level level, std::string_view connector, std::string_view message, bool masks = true) {
     const std::lock_guard lock(mutex_);
     const auto now = system_clock().monotonic();
     const std::string_view head = message.substr(0, 4 * kMessageBytesMax);  // masking shortens it
-    std::string text = clean_text(secrets_.mask_message(head, head.size() < message.size()), kMessageBytesMax);
+    std::string text = clean_text(masks ? secrets_.mask_message(head, head.size() < message.size()) : head, kMessageBytesMax);
     const std::string body = line_body(format_, level, connector, text);
     write_held_back(repeats_.expired(now));
     if (level >= Level::kWarn && !repeats_.admit(body, now)) return;
@@ -164,6 +164,10 @@ bool enabled(Level level) {
 
 std::vector<RecentLine> recent_lines(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) {
   return log_writer().recent(connector, after, limit);
+}
+
+void write_public(Level level, std::string_view message) {
+  if (log_writer().enabled(level)) log_writer().write(level, {}, message, /*masks=*/false);
 }
 
 void write_at_any_level(std::string_view message) {

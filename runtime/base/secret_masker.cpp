@@ -12,6 +12,7 @@
 #include <sluice/base64.hpp>
 
 #include "runtime/base/text.hpp"
+#include "runtime/base/url_secrets.hpp"
 
 namespace sluice {
 namespace {
@@ -142,7 +143,48 @@ void mark_bearer_tokens(std::string_view text, std::vector<bool>& marks) {
   }
 }
 
+bool continues_word(char c) {
+  return std::isalnum(static_cast<unsigned char>(c)) != 0 || c == '_';
+}
+
+// Whether `before` ends like `password=`, `"token": "` or `Bearer `.
+bool ends_with_credential_name(std::string_view before) {
+  constexpr std::size_t kContextBytes = 32;
+  constexpr std::array<std::string_view, 9> kNames{"auth", "basic", "bearer", "key", "pass", "passphrase", "passwd", "pin", "pwd"};
+  before.remove_prefix(before.size() - std::min(before.size(), kContextBytes));
+  before = before.substr(0, before.find_last_not_of(" =:\"'`") + 1);
+  std::string name;
+  for (; !before.empty() && std::isalpha(static_cast<unsigned char>(before.back())) != 0; before.remove_suffix(1))
+    name.insert(name.begin(), static_cast<char>(std::tolower(before.back())));
+  return is_secret_name(name) || std::ranges::count(kNames, name) > 0;
+}
+
+bool stands_as_credential(std::string_view text, std::size_t from, std::size_t to) {
+  const auto splits_word = [&](std::size_t at) {
+    return at > 0 && at < text.size() && continues_word(text[at - 1]) && continues_word(text[at]);
+  };
+  if (splits_word(from) || splits_word(to)) return false;
+  const std::string_view before = text.substr(0, from);
+  return (before.ends_with(':') && text.substr(to).starts_with('@')) || ends_with_credential_name(before);
+}
+
+// Marks each word that consists only of marked bytes and `parts`. Several secrets can form one word.
+void mark_whole_words(std::string_view text, const std::vector<bool>& parts, std::vector<bool>& marks) {
+  for (std::size_t from = 0, to = 0; from < text.size(); from = ++to) {
+    bool is_covered = true;
+    for (; to < text.size() && continues_word(text[to]); ++to) is_covered = is_covered && (parts[to] || marks[to]);
+    if (is_covered) mark_bytes(marks, from, to);
+  }
+}
+
 }  // namespace
+
+SecretMasker::Match SecretMasker::match_of(std::string_view secret) {
+  const bool is_number = secret.find_first_not_of("0123456789") == std::string_view::npos;
+  const bool is_word = std::ranges::all_of(secret, [](char c) { return c >= 'a' && c <= 'z'; });
+  if (secret.size() <= (is_number ? 3U : 2U) || secret == "true" || secret == "false") return Match::kCredential;
+  return secret.size() <= kCommonWordBytesMax && (is_number || is_word) ? Match::kWholeWord : Match::kAnywhere;
+}
 
 SecretMasker::SecretMasker(std::span<const std::string> secrets) {
   for (const std::string& secret : secrets) add(secret);
@@ -164,7 +206,10 @@ void SecretMasker::add_forms(std::string_view secret) {
   for (int depth = 0; depth == 0 || (depth <= kEscapeLevelsMax && level.unescape()); ++depth) {
     // A short secret such as "+" must not mask every space.
     if (depth > 0 && level.text.size() < kFragmentBytesMin) break;
-    forms_.push_back({.text = level.text, .secret_bytes = secret.size(), .prefix_bytes_min = distinctive_prefix_bytes(level.text)});
+    forms_.push_back({.text = level.text,
+                      .secret_bytes = secret.size(),
+                      .prefix_bytes_min = distinctive_prefix_bytes(level.text),
+                      .match = match_of(secret)});
   }
   // Base64 has three alignments. The digits that also depend on the neighbouring bytes are left out.
   for (std::size_t shift = 0; shift < 3 && secret.size() >= kFragmentBytesMin; ++shift) {
@@ -181,6 +226,7 @@ void SecretMasker::add_forms(std::string_view secret) {
 
 std::vector<bool> SecretMasker::find_secrets(std::string_view text, Mode mode) const {
   std::vector<bool> marks(text.size());
+  std::vector<bool> word_parts(text.size());
   const bool may_end_cut = mode == Mode::kCutMessage || text.size() >= kExcerptBytesMin;
   for (const Form& form : forms_) {
     if (mode == Mode::kData && form.secret_bytes <= kCommonWordBytesMax) continue;
@@ -196,12 +242,14 @@ std::vector<bool> SecretMasker::find_secrets(std::string_view text, Mode mode) c
       if (matched < form.text.size() && (mode == Mode::kData || (matched < form.prefix_bytes_min && !is_cut))) continue;
       std::size_t from = at;
       std::size_t to = at + matched;
+      if (form.match == Match::kCredential && !stands_as_credential(text, from, to)) continue;
       while (form.is_base64 && from > 0 && !marks[from - 1] && is_base64_digit(text[from - 1])) --from;
       while (form.is_base64 && to < text.size() && !marks[to] && (is_base64_digit(text[to]) || text[to] == '=')) ++to;
-      mark_bytes(marks, from, to);
+      mark_bytes(form.match == Match::kWholeWord ? word_parts : marks, from, to);
       if (matched == form.text.size()) at += matched - 1;
     }
   }
+  mark_whole_words(text, word_parts, marks);
   if (mode != Mode::kData) mark_bearer_tokens(text, marks);
   return marks;
 }

@@ -14,6 +14,8 @@ namespace sluice {
 //
 // It also finds a secret that a server or library has re-encoded: with percent, backslash or HTML escapes up to three levels deep, or
 // inside base64 text such as a Basic credential. Not thread-safe while secrets are added.
+//
+// A secret that is also ordinary text is masked only where it could be the secret: see Match.
 class SecretMasker {
  public:
   SecretMasker() = default;
@@ -29,14 +31,21 @@ class SecretMasker {
   [[nodiscard]] std::string mask_data(std::string_view text) const;
 
  private:
+  enum class Match : char {
+    kAnywhere,
+    kWholeWord,   // a short word or number, such as "postgres", which stays inside "postgres_sink"
+    kCredential,  // a value such as "0", which is masked only after a credential's name or as a URL's password
+  };
   struct Form {
     std::string text{};
     std::size_t secret_bytes = 0;
     std::size_t prefix_bytes_min = 0;  // a prefix of this length is masked wherever it occurs
     bool is_base64 = false;
+    Match match = Match::kAnywhere;
   };
   enum class Mode : char { kData, kMessage, kCutMessage };
 
+  [[nodiscard]] static Match match_of(std::string_view secret);
   void add_forms(std::string_view secret);
   [[nodiscard]] std::string mask(std::string_view text, Mode mode) const;
   [[nodiscard]] std::vector<bool> find_secrets(std::string_view text, Mode mode) const;

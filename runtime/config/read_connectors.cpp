@@ -269,7 +269,10 @@ class ConnectorReader {
   void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
     settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
-    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, secrets_.values), expansion_,
+    // Nodes of different releases compare a digest of this text, so it omits every value that is declared secret.
+    std::vector<std::string> omitted = secrets_.values;
+    omitted.insert(omitted.end(), secrets_.plain_entries.begin(), secrets_.plain_entries.end());
+    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, std::move(omitted)), expansion_,
                      reading_.job,  reading_.job_data_dir};
     config.referenced_files = referenced_files(config, secret_files, allowed_);
   }

@@ -63,13 +63,17 @@ bool is_address_only(const std::string& text) {
   return RE2::FullMatch(text, kAddress);
 }
 
-// All HTTP headers are declared secret, but these never hold a credential.
-bool is_public_header(const std::string& path) {
-  static const RE2 kHeader(R"((?i).*\.headers\.(content-type|content-encoding|accept|user-agent))");
-  return RE2::FullMatch(path, kHeader);
-}
-
 }  // namespace
+
+bool is_plain_entry(std::string_view table, std::string_view name, std::string_view value) {
+  static const RE2 kPublicName("(?i)content-type|content-encoding|accept|accept-encoding|accept-language|user-agent");
+  static const RE2 kCredentialName(
+      "(?i)access|auth|bearer|code|cookie|cred|hmac|jwt|key|licen|login|otp|pass|pin|private|pw|secret|sess|sig|token");
+  static const RE2 kPlainValue(R"(-?\d{1,5}(\.\d{1,5})?|[a-z]{1,8}|True|False|(?s:.{1,2}))");
+  if (table != "headers" && table != "properties") return false;
+  const std::string key(name);
+  return RE2::FullMatch(key, kPublicName) || (!RE2::PartialMatch(key, kCredentialName) && RE2::FullMatch(std::string(value), kPlainValue));
+}
 
 bool has_secret_default(const Tree& tree, bool is_secret) {
   const std::string& text = tree.with_defaults;
@@ -83,7 +87,12 @@ bool has_secret_default(const Tree& tree, bool is_secret) {
 void collect_secrets(const Tree& tree, const Schema& schema, const std::string& path, Secrets& out) {
   if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) {
-      collect_secrets(member.value, member_schema(schema, member.key), member_path(path, member.key), out);
+      const Schema& declared = member_schema(schema, member.key);
+      const std::string text = secret_text(member.value);
+      const bool is_plain = declared.is_secret && schema.kind == Kind::kMap && !member.value.is_external && !text.empty() &&
+                            is_plain_entry(schema.name, member.key, text);
+      if (is_plain) out.plain_entries.push_back(text);
+      collect_secrets(member.value, is_plain ? any_schema(false) : declared, member_path(path, member.key), out);
     }
     return;
   }
@@ -106,8 +115,7 @@ void collect_secrets(const Tree& tree, const Schema& schema, const std::string& 
   if (has_secret_default(tree, schema.is_secret)) out.literals.push_back({tree.origin, path});
   if (found.empty()) return;
   out.values.insert(out.values.end(), found.begin(), found.end());
-  if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text) && !is_public_header(path))
-    out.literals.push_back({tree.origin, path});
+  if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text)) out.literals.push_back({tree.origin, path});
 }
 
 void warn_of_literals(const std::string& file, const std::vector<LiteralSecret>& literals, std::vector<Finding>& findings) {

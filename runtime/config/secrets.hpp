@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/base/schema.hpp"
@@ -19,7 +20,12 @@ struct LiteralSecret {
 struct Secrets {
   std::vector<std::string> values;  // to be masked
   std::vector<LiteralSecret> literals;
+  std::vector<std::string> plain_entries;  // declared secret, but not masked; see is_plain_entry
 };
+
+// Whether a literal entry of the map `table` is clearly no credential. A plugin declares all `headers` or `properties` secret, because any
+// of them can be one. A vendor can give a credential any name, so the value must look harmless too, such as "0" or "json".
+[[nodiscard]] bool is_plain_entry(std::string_view table, std::string_view name, std::string_view value);
 
 // Every value the schema marks secret, with what references inside it stand for, and the secrets of every URL wherever it stands. `path`
 // names the tree in messages.

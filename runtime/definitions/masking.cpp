@@ -11,6 +11,7 @@
 #include "runtime/config/references.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/schemas.hpp"
+#include "runtime/config/secrets.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::definitions {
@@ -125,10 +126,13 @@ void restore(json::value& value, const json::value* stored, const Schema& schema
 }
 
 // `shown` has the shape of `real`, down to the masked values.
-void collect_literals(const json::value& real, const json::value& shown, std::vector<std::string>& out) {
+void collect_literals(const json::value& real, const json::value& shown, std::vector<std::string>& out, std::string_view name = {}) {
   if (real == shown) return;
   if (real.is_object() && shown.is_object()) {
-    for (const auto& member : real.get_object()) collect_literals(member.value(), shown.at(member.key()), out);
+    for (const auto& member : real.get_object()) {
+      if (member.value().is_string() && config::is_plain_entry(name, member.key(), member.value().get_string())) continue;
+      collect_literals(member.value(), shown.at(member.key()), out, member.key());
+    }
   } else if (real.is_array() && shown.is_array()) {
     for (std::size_t i = 0; i < real.get_array().size(); ++i) collect_literals(real.at(i), shown.at(i), out);
   } else if (!real.is_string()) {

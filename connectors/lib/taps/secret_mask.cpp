@@ -65,6 +65,19 @@ std::string ascii_json(std::string_view text) {
   return out;
 }
 
+// Whether the secret is a short word or number that is only part of a longer one at `at`, as "test" is in "latest".
+bool is_inside_word(std::string_view secret, std::string_view text, std::size_t at) {
+  constexpr std::size_t kWordBytesMax = 8;
+  const auto has_only = [&](std::string_view characters) { return secret.find_first_not_of(characters) == std::string_view::npos; };
+  if (secret.size() > kWordBytesMax || !(has_only("0123456789") || has_only("abcdefghijklmnopqrstuvwxyz"))) return false;
+  const auto is_word = [&](std::size_t i) {
+    return i < text.size() && (std::isalnum(static_cast<unsigned char>(text[i])) != 0 || text[i] == '_');
+  };
+  // The last character of an escape, such as \n or %3D, belongs to no word.
+  const bool follows_escape = (at >= 2 && text[at - 2] == '\\') || (at >= 3 && text[at - 3] == '%');
+  return (at > 0 && is_word(at - 1) && !follows_escape) || is_word(at + secret.size());
+}
+
 std::string_view url_password(std::string_view text) {
   const std::size_t scheme = text.find("://");
   const std::size_t at = text.rfind('@');
@@ -78,7 +91,7 @@ void SecretMask::add(std::string_view secret) {
   while (!secret.empty()) {
     const std::string_view line = secret.substr(0, secret.find_first_of("\r\n"));
     secret.remove_prefix(std::min(secret.size(), line.size() + 1));
-    if (line.size() < kSecretBytesMin) continue;
+    if (line.size() < kSecretBytesMin || line == "true" || line == "false") continue;
     const std::string quoted = json_string(line);
     secrets_.insert(
         {std::string(line), quoted.substr(1, quoted.size() - 2), percent_encoded(line), python_escaped(line), ascii_json(line)});
@@ -101,7 +114,8 @@ std::string SecretMask::apply(std::string_view text, std::size_t bytes_max) cons
   for (std::size_t at = 0; at < std::min(text.size(), bytes_max); ++at) {
     const bool was_masked = at < masked_until;
     for (const std::string& secret : secrets_) {
-      if (text[at] == secret.front() && text.substr(at).starts_with(secret)) masked_until = std::max(masked_until, at + secret.size());
+      if (text[at] == secret.front() && text.substr(at).starts_with(secret) && !is_inside_word(secret, text, at))
+        masked_until = std::max(masked_until, at + secret.size());
     }
     if (at >= masked_until) out += text[at];
     if (at < masked_until && !was_masked) out += "***";

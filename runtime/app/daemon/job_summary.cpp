@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "runtime/app/commands/table.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/dead_letters/retry_progress.hpp"
@@ -224,11 +225,11 @@ bool log_job_summary(const store::Store& store, const EndedJob& job) {
   }
   if (job.skipped > 0) log.warn("this run skipped {} record(s)", job.skipped);
   if (has_errors) {
-    log.error("incomplete: {}", job.counts);
+    logging::write_public(logging::Level::kError, fmt::format("incomplete: {}", job.counts));
     return false;
   }
   const bool has_unread_routes = log_unread_routes(store, job.connectors);
-  log.info("drained: {}", job.counts);
+  logging::write_public(logging::Level::kInfo, fmt::format("drained: {}", job.counts));
   std::vector<std::string_view> faults;
   if (has_dead_letters) faults.emplace_back("dead letters");
   if (job.skipped > 0) faults.emplace_back("skipped records");

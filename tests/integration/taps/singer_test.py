@@ -240,6 +240,10 @@ class Singer(TapTest):
         self.assertIn("'token': '***'", self.daemon.log())
         self.assertNotRegex(self.daemon.log() + json.dumps([tap.why(), call["arguments"], call["env"]]), r"mark\d")
 
+    def test_a_short_secret_stays_inside_longer_words(self):
+        self.tap("words", [["stderr", "the latest login with test is true"]], config=json.dumps({"password": "test", "use_token": "true"}))
+        self.daemon.start().wait_for_log("the latest login with *** is true")
+
     def test_a_one_off_job_ends_with_the_run_and_doctor_discovers(self):
         tap = self.tap("job", [record(1), ["gate"], record(2)])
         os.mkfifo(tap.directory / "gate")

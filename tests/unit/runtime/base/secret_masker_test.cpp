@@ -51,6 +51,20 @@ TEST(SecretMasker, KeepsWhatAnOperatorNeeds) {
             text);
 }
 
+TEST(SecretMasker, ShortWordOrNumberIsMaskedOnlyWhole) {
+  EXPECT_EQ(masked_with({"postgres"}, "postgres_sink postgresql: bad postgres, x%3Dpostgres%26 a\\npostgres"),
+            "postgres_sink postgresql: bad ***, x%3D***%26 a\\n***");
+  EXPECT_EQ(masked_with({"1234"}, "offset 912345, got 1234."), "offset 912345, got ***.");
+  EXPECT_EQ(masked_with({"ab12"}, "xab12x"), "x***x");
+}
+
+TEST(SecretMasker, TinySecretIsMaskedOnlyAsACredential) {
+  const std::string_view counts = "100 read, 0 dead letters at 127.0.0.1: a value is \"0\", retry=true";
+  EXPECT_EQ(masked_with({"0", "100", "a", "true"}, counts), counts);
+  EXPECT_EQ(masked_with({"0"}, R"(password=0 {"api_key": "0"} X-Auth-Token: 0 Bearer 0 db://ann:0@h token=01)"),
+            R"(password=*** {"api_key": "***"} X-Auth-Token: *** Bearer *** db://ann:***@h token=01)");
+}
+
 TEST(SecretMasker, DataLosesOnlyWholeLongSecrets) {
   const std::vector<std::string> secrets{"short", "a-long-secret-value"};
   EXPECT_EQ(SecretMasker(secrets).mask_data("short a-long-secret-value a-long-secret-val"), "short *** a-long-secret-val");
