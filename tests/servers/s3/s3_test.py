@@ -319,8 +319,8 @@ aws = {{ {credentials} }}
         self.assertCountEqual(self.lines("out", 5), [b"a", b"b", b"c", b"d", b"e"])
 
     def test_a_long_record_is_whole_or_named(self):
-        self.put("in/a.log", b"x" * 1_500_000 + b"\n" + b"y" * 35_000_000 + b"\nlast\n")
-        self.put("in/b.csv", b'id,text\n1,"' + b"a\n" * 1000 + b'"\n')
+        self.put("a.log", b"x" * 1_500_000 + b"\n" + b"y" * 35_000_000 + b"\nlast\n")
+        self.put("b.csv", b'id,text\n1,"' + b"a\n" * 1000 + b'"\n')
         self.source()
         said = self.daemon.cli("run", "--until-drained", "--strict", code=1)
         self.assertRegex(said, r"(?s)1 dead letter\(s\) with record.too_large.*s3.record_split: .* in/b.csv")
