@@ -10,10 +10,13 @@ from tests.compat.observe.facts import Facts
 from tests.support.command_line import PROGRAM, main
 
 RELEASES = ("c36166b", "aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
+# Released defaults that lost data without a message, and their corrections.
+CORRECTED = {"plugin_config: file_source": ('max_line_bytes:default="1MiB"', 'max_line_bytes:default="8MiB"')}
 
 
 def pins(release):
-    return (Path(__file__).parent / release / "surface.txt").read_text().splitlines()
+    lines = (Path(__file__).parent / release / "surface.txt").read_text().splitlines()
+    return [line.replace(*CORRECTED.get(line.partition("\t")[0], ("", ""))) for line in lines]
 
 
 class ReleasedSurface(unittest.TestCase):
