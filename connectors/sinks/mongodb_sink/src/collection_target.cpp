@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
+#include "connectors/lib/mongodb/id_order.hpp"
 #include "copied_documents.hpp"
 #include "document_json.hpp"
 #include "early_deletes.hpp"
@@ -346,27 +347,12 @@ void CollectionTarget::send(const std::string& collection, const Buffer& buffer)
 }
 
 std::vector<Document> CollectionTarget::find(const std::string& collection, const Query& query) {
-  // No id follows MaxKey, and the server refuses it as a bound.
-  if (bson_iter_t id; query.after != nullptr && bson_iter_init_find(&id, query.after->get(), "_id") && BSON_ITER_HOLDS_MAXKEY(&id))
-    return {};
   const Document by_id(BCON_NEW("_id", BCON_INT32(1)));
   Document request = single("find", collection);
   Document filters = single("0", query.filter);
-  if (query.after != nullptr) {
-    Document other;
-    other.add_id("$ne", *query.after);
-    filters.add("1", single("_id", other));
-  }
-  // $gt would find only ids of the same type. The index bound `min` ignores a filter's own bounds, so only a full scan uses it.
-  if (query.after != nullptr && query.filter.child("_id")) {
-    Document last;
-    last.add_id("$literal", *query.after);
-    filters.add("2", Document(BCON_NEW("$expr", "{", "$gt", "[", "$_id", BCON_DOCUMENT(last.get()), "]", "}")));
-  } else if (query.after != nullptr) {
-    Document start;
-    start.add_id("_id", *query.after);
-    request.add("min", start);
-    request.add("hint", by_id);
+  if (bson_iter_t id; query.after != nullptr) {
+    if (!bson_iter_init_find(&id, query.after->get(), "_id")) reject_record("the document has no _id");
+    filters.add("1", Document(mongodb::new_filter_after(*bson_iter_value(&id))));
   }
   request.add("filter", Document(BCON_NEW("$and", BCON_ARRAY(filters.get()))));
   request.add("sort", by_id);

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "connectors/lib/mongodb/id_order.hpp"
+
 namespace sluice::mongodb_source {
 namespace {
 
@@ -81,16 +83,18 @@ Cursor Deployment::copy(const Position& position) {
   const Collection& collection = position.copies.front().collection;
   std::vector<Bson> stages;
   if (const BsonValue last = BsonValue(position.copied_id)["_id"]; last.exists()) {
-    // Outside $expr, $gt would match only the ids of the same type.
-    const Bson literal = last.wrapped("$literal");
-    stages.emplace_back(BCON_NEW("$match", "{", "$expr", "{", "$gt", "[", "$_id", BCON_DOCUMENT(literal.get()), "]", "}", "}"));
+    const Bson filter(mongodb::new_filter_after(last.raw()));
+    stages.push_back(BsonValue(filter).wrapped("$match"));
   }
   stages.emplace_back(BCON_NEW("$sort", "{", "_id", BCON_INT32(1), "}"));
   const Bson name(BCON_NEW("$literal", "{", "db", BCON_UTF8(collection.schema.c_str()), "coll", BCON_UTF8(collection.name.c_str()), "}"));
   const Bson id(BCON_NEW("_id", "$_id", "copyingData", BCON_BOOL(true)));
   stages.emplace_back(BCON_NEW("$replaceWith", "{", "_id", BCON_DOCUMENT(id.get()), "operationType", "insert", "documentKey", "{", "_id",
                                "$_id", "}", "fullDocument", "$$ROOT", "ns", BCON_DOCUMENT(name.get()), "}"));
-  if (!settings_.is_debezium()) std::ranges::move(settings_.stages(), std::back_inserter(stages));
+  // Debezium's filters select only changes. Any other stage may hide a field, which the copy must not reveal.
+  for (Bson& stage : settings_.stages()) {
+    if (!settings_.is_debezium() || !BsonValue(stage)["$match"].exists()) stages.push_back(std::move(stage));
+  }
 
   // A majority read has no write that a failover could undo. Without the time, it could miss a write that precedes the token.
   const Bson concern(BCON_NEW("level", "majority"));

@@ -8,6 +8,7 @@
 #include <sluice/values/bytes.hpp>
 
 #include "connectors/lib/mongodb/document_table.hpp"
+#include "connectors/lib/mongodb/id_order.hpp"
 #include "table_settings.hpp"
 
 namespace sluice::mongodb_source {
@@ -105,17 +106,11 @@ Bson Database::find_request(const std::string& collection, const Bson& filter, s
 }
 
 std::vector<BsonValue> Database::read(const std::string& collection, const std::string& after, std::size_t limit) {
-  // $gt would find only ids of the same type. The index bound `min` includes its own value.
   const std::string last = after.empty() ? "" : required_id(after);
   const BsonValue id = BsonValue(last)["_id"];
-  if (id.raw().value_type == BSON_TYPE_MAXKEY) return {};  // the server refuses it as a bound
-  Bson request = find_request(collection, id.exists() ? BsonValue(id.wrapped("$ne")).wrapped("_id") : Bson(), limit);
+  Bson request = find_request(collection, id.exists() ? Bson(mongodb::new_filter_after(id.raw())) : Bson(), limit);
   BCON_APPEND(request.get(), "sort", "{", "_id", BCON_INT32(1), "}", "limit", BCON_INT64(static_cast<std::int64_t>(limit)), "singleBatch",
               BCON_BOOL(true));
-  if (id.exists()) {
-    const Bson start = id.wrapped("_id");
-    BCON_APPEND(request.get(), "min", BCON_DOCUMENT(start.get()), "hint", "{", "_id", BCON_INT32(1), "}");
-  }
   page_ = Bson();
   page_ = session_->command(name_, std::move(request));
   return BsonValue(page_)["cursor"]["firstBatch"].members();
