@@ -15,6 +15,7 @@
 #include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/events/event_rule.hpp"
+#include "runtime/transform/hiding/row_copies.hpp"
 
 namespace sluice::config {
 namespace {
@@ -131,6 +132,20 @@ void check_routing_sink(const Tree& connector, std::string_view plugin_config_js
     if (!string_at(step, "type").ends_with("Router") && step.find("route.by.field") == nullptr && step.find("route") == nullptr) continue;
     findings.push_back(error_at(step.origin, is_mirror ? "a sink in cdc mode cannot route; route in the source"
                                                        : "a sink's routers change only {kafka_topic}; use it instead of {topic}"));
+  }
+}
+
+void check_steps_on_bson(const Tree& connector, std::string_view source_config_json, std::vector<Finding>& findings) {
+  const Tree* const written = connector.find("transforms");
+  if (written == nullptr || !source_config_json.contains(R"("raw_bson":true)")) return;
+  transform::Arena arena;
+  const std::string text = boost::json::serialize(tree_to_json(*written));
+  const transform::Value steps = transform::parse_json(text, arena).value_or(transform::Value());
+  for (std::size_t i = 0; i < steps.items().size(); ++i) {
+    if (!transform::needs_json_document(steps.items(), i)) continue;
+    findings.push_back(error_at(written->get<Tree::Array>()->at(i).origin,
+                                "this transform cannot reach the fields of a document, because the source sends it as BSON; set "
+                                "`raw_bson = false` in the source to transform and store each document as JSON in the field `doc`"));
   }
 }
 

@@ -75,7 +75,7 @@ Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& c
   if (table.find("type") == nullptr)
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
-  plan.stages.push_back(Stage::read(options, plan.stages.size(), chain, plan.events.get()));
+  plan.stages.push_back(Stage::read(options, plan.steps.items(), plan.stages.size(), chain, plan.events.get()));
   plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
   plan.is_stateless = plan.is_stateless && is_stateless_step(table);
   auto finished = options.finish();

@@ -10,6 +10,7 @@
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/events/step_events.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
+#include "runtime/transform/hiding/field_copies.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -59,7 +60,7 @@ void withhold_bulk_change(Event& event, std::span<const std::string> row_columns
 
 }  // namespace
 
-Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain, StepEvents* events) {
+Stage Stage::read(Options& options, std::span<const Value> steps, std::size_t index, const ChainOptions& chain, StepEvents* events) {
   static const Keys kStageKeys{required_key("type"), optional_key("name"), optional_key("when", KeyKind::kAny),
                                choice_key("on_error", {"fail", "pass", "drop"}), optional_key("warn_missing", KeyKind::kBool, "true")};
   options.declare(kStageKeys);
@@ -68,6 +69,15 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
   const std::size_t condition_paths = options.watches().size();
   if (events != nullptr && events->is_needed(type, options.watches())) stage.condition_events = events;
   stage.step = make_step(type, options, chain);
+  if (auto hiding = options.ok() ? HidingStep::read(steps, index) : std::nullopt) {
+    const std::span paths = std::span(options.watches()).subspan(condition_paths);
+    stage.copies =
+        std::make_shared<FieldCopies>(*std::move(hiding), FieldCopies::Context{.steps = steps,
+                                                                               .index = index,
+                                                                               .replace = stage.step->replacer(),
+                                                                               .watches = {paths.begin(), paths.end()},
+                                                                               .events = events != nullptr ? &events->rule() : nullptr});
+  }
   if (events != nullptr) stage.step = events->adapt(std::move(stage.step), options, condition_paths);
   if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
@@ -108,7 +118,7 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
     if (!routed && markers != MarkerRule::kDrop) out.push_back(event);
     return {};
   }
-  if (selected && !*selected) {
+  if (selected && !*selected && !copies) {
     out.push_back(event);
     return {};
   }
@@ -119,7 +129,10 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
     original.loaded_metadata = event.loaded_metadata.clone(arena);
   }
   const std::size_t size = out.size();
-  auto applied = selected ? step->apply(event, arena, out) : fail(selected.error());
+  const auto apply = [&] {
+    return copies ? copies->apply(*step, when ? &*when : nullptr, *selected, event, arena, out) : step->apply(event, arena, out);
+  };
+  auto applied = selected ? apply() : fail(selected.error());
   if (applied || on_error == FailureRule::kFail || applied.error().kind() == ErrorKind::kRetry || arena.over_limit()) return applied;
   out.resize(size);
   if (tolerated.empty() || tolerated.back().step != name) tolerated.push_back({name, applied.error(), on_error == FailureRule::kDrop});

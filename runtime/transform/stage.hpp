@@ -7,6 +7,7 @@
 
 namespace sluice::transform {
 
+class FieldCopies;
 class StepEvents;
 
 // Names a step that failed on the record and passed it on. It repeats for several steps.
@@ -27,9 +28,11 @@ struct Stage {
   std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
   std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown
   StepEvents* condition_events = nullptr;              // set if `when` tests the record's event
+  std::shared_ptr<const FieldCopies> copies{};         // set if the step names fields to hide
 
-  // Reads transforms[index], and reports errors through the options.
-  [[nodiscard]] static Stage read(Options& options, std::size_t index, const ChainOptions& chain, StepEvents* events = nullptr);
+  // Reads steps[index], and reports errors through the options.
+  [[nodiscard]] static Stage read(Options& options, std::span<const Value> steps, std::size_t index, const ChainOptions& chain,
+                                  StepEvents* events = nullptr);
 
   // Whether the step applies to the event.
   [[nodiscard]] Result<bool> selects(Event& event, Arena& arena) const;

@@ -8,6 +8,7 @@
 #include <sluice/outcome.hpp>
 
 #include "debezium_records.hpp"
+#include "hidden_key.hpp"
 #include "unavailable_value.hpp"
 
 namespace sluice {
@@ -205,6 +206,10 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
 }
 
 void ChangeEventReader::read_row(const Record& record, std::string_view op, std::string_view old_key) {
+  if (!header_or_empty(record, detail::kHiddenKeyHeader).empty()) {
+    throw RecordError(error_code_, "a transform has masked or removed a column of the key, so the change does not identify its row",
+                      {.hint = "Hide that column with the transform hash, which keeps keys distinct. Then request a snapshot."});
+  }
   if (record.has_key()) {
     read_members(without_connect_schema(key_.parse(event_.changes_key ? old_key : record.key_or_empty())), "the key", event_.match);
     // An empty key would match every row.

@@ -15,6 +15,7 @@
 #include "runtime/config/jobs/table_variant.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
+#include "runtime/config/transform_config.hpp"
 #include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
 
@@ -173,8 +174,10 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
   }
   add_derived(out.connectors.front(), plan->source);
   add_topic_options(out.connectors.front(), job.topic, findings);
+  const std::string source_config = json::serialize(object_at(tree_to_json(out.connectors.front()).as_object(), "plugin_config"));
   for (std::size_t i = 0; i < plan->sinks.size(); ++i) {
     Tree& sink = out.connectors[i + 1];
+    check_steps_on_bson(sink, source_config, findings);
     add_derived(sink, plan->sinks[i].file);
     if (job.edition < 3 && replaces_rows_by_default(spec.sinks[i], plan->sinks[i])) out.replacing_sinks.insert(spec.sinks[i].key);
     for (const auto& setting : plan->sinks[i].rewritten_settings) {

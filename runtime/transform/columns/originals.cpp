@@ -20,7 +20,14 @@ std::array<Value, 3> rows_of_payload(const Value& payload) {
   return {payload, before != nullptr ? *before : Value(), after != nullptr ? *after : Value()};
 }
 
-// Whether the name is a word in any value of the settings.
+// An original is text, but a step may look into a list or compute with a number.
+Value value_of_original(const Value& original, const Value& stored, Arena& arena) {
+  const Value parsed = parse_json(original.text(), arena).value_or(original);
+  return parsed.is_container() || (parsed.is(Kind::kNumber) && !stored.is(Kind::kString)) ? parsed : original;
+}
+
+}  // namespace
+
 bool settings_mention(const Value& settings, std::string_view name) {
   const std::string_view text = settings.text();
   const auto is_in_word = [&](std::size_t i) {
@@ -32,14 +39,6 @@ bool settings_mention(const Value& settings, std::string_view name) {
   const auto mentions = [&](const Value& child) { return settings_mention(child, name); };
   return std::ranges::any_of(settings.items(), mentions) || std::ranges::any_of(settings.fields(), mentions, &Field::value);
 }
-
-// An original is text, but a step may look into a list or compute with a number.
-Value value_of_original(const Value& original, const Value& stored, Arena& arena) {
-  const Value parsed = parse_json(original.text(), arena).value_or(original);
-  return parsed.is_container() || (parsed.is(Kind::kNumber) && !stored.is(Kind::kString)) ? parsed : original;
-}
-
-}  // namespace
 
 bool is_same_content(const Value& a, const Value& b) {
   const auto is_same_field = [](const Field& x, const Field& y) { return x.name == y.name && is_same_content(x.value, y.value); };

@@ -33,6 +33,8 @@ class Originals {
   std::vector<Taken> taken_;
 };
 
+// Whether the name is a word in any value of the settings.
+[[nodiscard]] bool settings_mention(const Value& settings, std::string_view name);
 // Numbers must have the same text, and fields the same order.
 [[nodiscard]] bool is_same_content(const Value& a, const Value& b);
 

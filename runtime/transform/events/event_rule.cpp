@@ -135,6 +135,11 @@ bool EventRule::writes(std::string_view field) const {
          std::ranges::any_of(topic_rules_, [&](const EventRule& rule) { return rule.writes(field); });
 }
 
+std::optional<std::string_view> EventRule::origin_header_of(std::string_view field) const {
+  const auto found = std::ranges::find(origin_, field, &OriginField::name);
+  return found != origin_.end() ? std::optional<std::string_view>(found->header) : std::nullopt;
+}
+
 void EventRule::omit(std::string_view field) {
   for (EventRule& rule : topic_rules_) rule.omit(field);
   if (time_field_ == field) time_field_.clear();

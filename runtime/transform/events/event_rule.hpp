@@ -55,6 +55,8 @@ class EventRule {
   [[nodiscard]] bool skips_blank_lines() const { return skips_blank_lines_ && !is_for_steps_only_; }
   [[nodiscard]] bool reads_key() const;
   [[nodiscard]] bool writes(std::string_view field) const;
+  // The header from which an origin field comes, which is empty for the key. Nothing for any other field.
+  [[nodiscard]] std::optional<std::string_view> origin_header_of(std::string_view field) const;
 
  private:
   struct OriginField {

@@ -23,6 +23,7 @@ class StepEvents {
   [[nodiscard]] StepPtr adapt(StepPtr step, Options& options, std::size_t condition_paths);
   // Replaces the payload with the event. Returns false if there is nothing to replace.
   bool make_event(Event& event, Arena& arena);
+  [[nodiscard]] EventRule& rule() { return rule_; }
 
  private:
   class Adapter;

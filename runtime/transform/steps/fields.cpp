@@ -8,6 +8,7 @@
 #include "core/base/random.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
+#include "runtime/transform/hiding/hiding_step.hpp"
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -188,11 +189,7 @@ struct Flattener {
 
 StepPtr make_delete_fields(Options& options) {
   auto paths = Path::list(options, Path::Matches::kWithFlattened);
-  // Removing an item shifts the later ones. Items therefore go last: the deepest first, and from the end of their array.
-  std::ranges::sort(paths, std::greater(), [](const Path& path) {
-    const bool is_item = !path.is_payload() && path.segments().back().type == Path::Segment::Type::kIndex;
-    return is_item ? std::pair(path.segments().size(), path.segments().back().index) : std::pair(kDepthMax + 1, std::size_t{0});
-  });
+  std::ranges::sort(paths, std::greater(), [](const Path& path) { return removal_rank(path.segments()); });
   return editing_step([paths](Event& event, Arena& arena) -> Result<void> {
     for (const Path& path : paths) SLUICE_CHECK(path.erase(event, arena));
     return {};

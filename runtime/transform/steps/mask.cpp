@@ -108,8 +108,11 @@ class Masker {
   Result<void> mask(const Path& path, Event& event, Arena& arena) const {
     SearchBudget budget;
     if (pattern_ && path.is_payload() && event.value.is_container() && event.builtin_input) SLUICE_CHECK(mask_json(event, arena, budget));
-    return path.update(event, arena,
-                       [&](Value& value) { return pattern_ ? mask_scalars(value, arena, budget) : mask_whole(value, arena); });
+    return path.update(event, arena, [&](Value& value) { return mask_value(value, arena, budget); });
+  }
+
+  Result<void> mask_value(Value& value, Arena& arena, SearchBudget& budget) const {
+    return pattern_ ? mask_scalars(value, arena, budget) : mask_whole(value, arena);
   }
 
  private:
@@ -247,10 +250,15 @@ class Masker {
 }  // namespace
 
 StepPtr make_mask(Options& options) {
+  const Masker masker(options);
   return editing_step(
-      [masker = Masker(options), paths = Path::list(options, Path::Matches::kWithFlattened)](Event& event, Arena& arena) -> Result<void> {
+      [masker, paths = Path::list(options, Path::Matches::kWithFlattened)](Event& event, Arena& arena) -> Result<void> {
         for (const Path& path : paths) SLUICE_CHECK(masker.mask(path, event, arena));
         return {};
+      },
+      [masker](Value& value, Arena& arena) {
+        SearchBudget budget;
+        return masker.mask_value(value, arena, budget);
       });
 }
 

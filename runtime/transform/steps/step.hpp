@@ -19,6 +19,8 @@ struct ChunkPlace {
 
 class Step {
  public:
+  using Replacer = std::function<Result<void>(Value&, Arena&)>;
+
   virtual ~Step() = default;
   // Announces the events that apply() may be called with next, in order.
   virtual void prepare(std::span<Event* const> /*events*/) {}
@@ -27,6 +29,8 @@ class Step {
   // A step that remembers earlier records needs these two. forget_from() returns whether it had anything to forget.
   virtual void locate(const ChunkPlace& /*place*/) {}
   virtual bool forget_from(std::uint64_t /*position*/) { return false; }
+  // What a step that hides values does to one value. Empty for other steps.
+  [[nodiscard]] virtual Replacer replacer() const { return {}; }
   // [any thread]
   virtual void cancel() {}
 };
@@ -34,26 +38,30 @@ using StepPtr = std::unique_ptr<Step>;
 
 // Makes a step from a function with the signature of Step::apply.
 template <typename Function>
-StepPtr emitting_step(Function function) {
+StepPtr emitting_step(Function function, Step::Replacer replacer = {}) {
   class Adapter final : public Step {
    public:
-    explicit Adapter(Function body) : body_(std::move(body)) {}
+    Adapter(Function body, Replacer replace) : body_(std::move(body)), replace_(std::move(replace)) {}
     Result<void> apply(Event& event, Arena& arena, Events& out) override { return body_(event, arena, out); }
+    [[nodiscard]] Replacer replacer() const override { return replace_; }
 
    private:
     Function body_;
+    Replacer replace_;
   };
-  return std::make_unique<Adapter>(std::move(function));
+  return std::make_unique<Adapter>(std::move(function), std::move(replacer));
 }
 
 // Makes a step from a function that changes one event in place.
 template <typename Function>
-StepPtr editing_step(Function function) {
-  return emitting_step([edit = std::move(function)](Event& event, Arena& arena, Events& out) -> Result<void> {
-    SLUICE_CHECK(edit(event, arena));
-    out.push_back(event);
-    return {};
-  });
+StepPtr editing_step(Function function, Step::Replacer replacer = {}) {
+  return emitting_step(
+      [edit = std::move(function)](Event& event, Arena& arena, Events& out) -> Result<void> {
+        SLUICE_CHECK(edit(event, arena));
+        out.push_back(event);
+        return {};
+      },
+      std::move(replacer));
 }
 
 // The entries of a table whose keys are paths. TOML reads `a.b = 1` as nested tables, so those become paths too.

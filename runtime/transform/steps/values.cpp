@@ -20,21 +20,24 @@ namespace {
 // Receives the text of a value that is not null.
 using Conversion = std::function<Result<Value>(std::string_view, Arena&)>;
 
-Result<void> convert_matches(const Path& path, const Conversion& convert, Event& event, Arena& arena) {
-  return path.update(event, arena, [&](Value& value) -> Result<void> {
-    if (value.is(Kind::kNull)) return {};
-    SLUICE_TRY(const auto text, to_text(value, arena));
-    SLUICE_TRY(value, convert(text, arena));
-    return check_memory(arena);
-  });
+Result<void> convert_value(const Conversion& convert, Value& value, Arena& arena) {
+  if (value.is(Kind::kNull)) return {};
+  SLUICE_TRY(const auto text, to_text(value, arena));
+  SLUICE_TRY(value, convert(text, arena));
+  return check_memory(arena);
 }
 
-StepPtr converting_step(Options& options, Conversion conversion) {
-  return editing_step([paths = Path::list(options, Path::Matches::kWithFlattened), convert = std::move(conversion)](
-                          Event& event, Arena& arena) -> Result<void> {
-    for (const Path& path : paths) SLUICE_CHECK(convert_matches(path, convert, event, arena));
-    return {};
-  });
+Result<void> convert_matches(const Path& path, const Conversion& convert, Event& event, Arena& arena) {
+  return path.update(event, arena, [&](Value& value) { return convert_value(convert, value, arena); });
+}
+
+StepPtr converting_step(Options& options, const Conversion& convert) {
+  return editing_step(
+      [paths = Path::list(options, Path::Matches::kWithFlattened), convert](Event& event, Arena& arena) -> Result<void> {
+        for (const Path& path : paths) SLUICE_CHECK(convert_matches(path, convert, event, arena));
+        return {};
+      },
+      [convert](Value& value, Arena& arena) { return convert_value(convert, value, arena); });
 }
 
 std::string trimmed_lowercase(std::string_view text) {

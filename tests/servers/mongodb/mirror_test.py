@@ -183,6 +183,34 @@ class Jobs(Shop):
         self.daemon.command("connector", "snapshot", "mongodb", "t")
         self.await_equal(targets)
 
+    def test_the_largest_id_is_resumed_verified_and_reloaded(self):
+        self.db.t.insert_many([{"_id": each, "n": 1} for each in [*range(2500), *SINGLE_IDS]])
+        postgres, mongodb = targets = self.mirror("postgres", "mongodb", **SLOW)
+        self.daemon.start()
+        wait_for(lambda: self.daemon.status("postgres_source")["source"]["appended"] > 400, "a part of the snapshot", tolerate=(TypeError,))
+        self.daemon.kill()
+        self.daemon.start()
+        self.await_equal(targets)
+        largest, copy = {"_id": bson.MaxKey()}, mongodb.client.database.t
+
+        def expect(*counts):
+            for target in targets:
+                (table,) = self.verify(target.system)["tables"]
+                self.assertEqual(tuple(table[kind] for kind in ("changed", "missing", "extra")), counts, table)
+
+        expect(0, 0, 0)
+        (row,) = postgres.client.sql("DELETE FROM t WHERE doc->'_id' ? '$maxKey' RETURNING _id")
+        copy.delete_one(largest)
+        expect(0, 1, 0)
+        self.db.t.delete_one(largest)
+        self.db.t.insert_one({"_id": "later"})
+        self.await_equal(targets)
+        postgres.client.sql(f"INSERT INTO t VALUES ('{row['_id']}', '{{}}')")
+        copy.insert_one(largest)
+        expect(0, 0, 1)
+        self.daemon.command("connector", "snapshot", "mongodb", "t")
+        self.await_equal([mongodb])
+
     def test_collections_are_selected_and_keep_their_names(self):
         for name in "order-items", "é.x", "log_1":
             self.fill(name, 1)
@@ -230,6 +258,40 @@ class Jobs(Shop):
         self.assert_equal([postgres])
         self.assertEqual(list(mongodb.client.database.t.find()), [{"_id": "0", "doc": {"_id": 0, "of": "t"}}])
 
+    def test_a_hidden_field_is_refused_in_bson_and_masked_in_json(self):
+        self.db.t.insert_many([{"_id": 1, "email": "ann@example.com"}, {"_id": 2}])
+        target = Target("mongodb", self.daemon)
+        mask = [{"type": "mask", "fields": ["after.doc.email"]}]
+        for steps in mask, [{"type": "mask", "fields": ["."], "pattern": "ann@"}], [{"type": "jq", "program": "del(.after.doc.email)"}]:
+            self.job(target, transforms=steps)
+            self.assertIn("`raw_bson = false`", self.daemon.cli("check", code=5))
+        self.daemon.deploy("mongodb", "edition = 3\n" + job_section("source", "mongodb_source", **self.source) +
+                           job_section("sink", "mongodb_sink", **target.client.settings(), transforms=mask))
+        self.assertIn("`raw_bson = false`", self.drain(code=1))
+        self.assertEqual(target.client.tables(), [])
+        self.job(target, transforms=[{"type": "delete_fields", "fields": ["ts_ms"]}])
+        self.daemon.cli("check")
+        self.job(target, transforms=mask, raw_bson=False)
+        self.drain()
+        self.assertEqual([each["doc"] for each in target.client.database.t.find().sort("_id")], [{"_id": 1, "email": "***"}, {"_id": 2}])
+
+    def test_a_hidden_field_reaches_no_file_in_any_envelope(self):
+        self.db.create_collection("t", changeStreamPreAndPostImages={"enabled": True})
+        self.db.t.insert_one({"_id": 1, "to": [{"email": "ann@1"}]})
+        masked = {"transforms": [{"type": "mask", "fields": ["after.to.email"]}]}
+        debezium = {"envelope": "debezium", "topic_prefix": "p"}
+        jobs = {"change": masked | {"pre_image": "required"}, "debezium": masked | debezium | {"pre_image": "required"}, "table": masked | {"envelope": "sluice"},
+                "pipeline": debezium | {"pipeline": '[{"$unset": ["fullDocument.to.email", "updateDescription"]}]'}}
+        for name, settings in jobs.items():
+            self.daemon.deploy(name, "edition = 3\n" + job_section("source", "mongodb_source", **self.source, database=self.db.name, **settings) +
+                               job_section("sink", "file_sink", path=self.daemon.root / f"{name}.json", record_envelope=True))
+        self.drain()
+        self.db.t.update_one({}, {"$set": {"to.0.email": "ann@2", "later": True}})
+        self.drain()
+        for name in jobs:
+            self.assertIn("later", self.daemon.read(f"{name}.json"))
+            self.assertNotIn("ann@", self.daemon.read(f"{name}.json"))
+
     def test_parquet_gets_a_log_of_each_collection(self):
         self.fill("a", 2)
         self.db.b.insert_one({})
@@ -272,6 +334,21 @@ class Copies(Shop, CommandCase):
         self.copy(self.url, "many.jsonl", "--table", "many")
         self.assertEqual(json.loads((self.root / "many.jsonl").read_text().splitlines()[-1]), {"_id": "999", "doc": {"_id": 999, "of": "many"}})
         self.assertIn("need a replica set", self.refusal(self.url, "copy.db", "--follow"))
+
+    def test_every_id_can_end_a_chunk(self):
+        """The first chunk of a snapshot has 256 documents, so each collection's ends at another type."""
+        self.db.ids.insert_many([{"_id": each} for each in [kind(7) for kind in ID_KINDS] + SINGLE_IDS if "\0" not in str(each)])
+        ordered = list(self.db.ids.find().sort("_id"))
+        self.db.ids.drop()
+        for place in range(4, len(ordered) + 1):
+            self.db[f"t{place}"].insert_many(ordered + [{"_id": -1 - n} for n in range(256 - place)])
+        # MinKey, null and NaN precede every number.
+        for place in range(3):
+            self.db[f"t{place}"].insert_many([ordered[place] | {"large": "x" * (2**24 - 100)}, *ordered[place + 1:]])
+        for system in "postgres", "mongodb":
+            target = Target(system, self.daemon)
+            self.copy(self.url, self.url_of(target))
+            self.assert_equal([target])
 
     def test_mistakes_are_refused(self):
         self.fill("t", 2)

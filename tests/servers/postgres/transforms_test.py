@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A mirror with transforms: unchanged TOAST columns, and change events that a step fails."""
+"""A mirror with transforms: unchanged TOAST columns, hidden columns, and change events that a step fails."""
 from tests.servers.postgres.mirror_case import THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
+from tests.support.connector_files import job_section
 
 TOASTED = """CREATE TABLE items (id int PRIMARY KEY, n int, bio text, note text);
     ALTER TABLE items ALTER bio SET STORAGE EXTERNAL, ALTER note SET STORAGE EXTERNAL;
@@ -36,6 +37,45 @@ class Transforms(MirrorCase):
         self.assertEqual(job.target.columns("items"), {"id": "integer", "kept": "mood", "v": "text", "span": "text", "fee": "text"})
         self.assertEqual(job.target("SELECT v, span, length(fee) > 9 FROM items"), [("***", "***", True)] * 2)
         job.no_dead_letters()
+
+    def test_hidden_columns_reach_no_file_in_any_envelope(self):
+        job = self.job("""CREATE TABLE items (email text PRIMARY KEY, phone text, profile jsonb, note text, n int); ALTER TABLE items REPLICA IDENTITY FULL;
+                          INSERT INTO items SELECT 'ann@' || n, 'ann@', '{"card": "ann@"}', 'ann@', n FROM generate_series(1, 200) n""")
+        steps = [{"type": "hash", "secret": "0123456789abcdef", "fields": ["after.email"], "when": {"field": "source.table", "equals": "items"}},
+                 {"type": "mask", "fields": ["after.profile.card", "phone"]}, {"type": "delete_fields", "fields": ["after.note"]}]
+        names = [(envelope, side) for envelope in ("sluice", "debezium") for side in ("source", "sink")]
+        for envelope, side in names:
+            name = f"{envelope}_{side}"
+            source = {"connection": job.source.uri(), "tables": ["items"], "slot": f"{job.name}_{name}", "envelope": envelope}
+            ends = {"source": source | ({"topic_prefix": name} if envelope == "debezium" else {}),
+                    "sink": {"path": job.daemon.root / f"{name}.json", "record_envelope": True}}
+            ends[side]["transforms"] = steps
+            job.daemon.deploy(name, "edition = 3\n" + job_section("source", "postgres_cdc_source", **ends["source"]) + job_section("sink", "file_sink", **ends["sink"]))
+        job.daemon.cli("run", "--until-drained")
+        job.source("UPDATE items SET n = -1 WHERE n = 1", "UPDATE items SET email = 'ann@new' WHERE n = 2", "DELETE FROM items WHERE n = 3")
+        job.daemon.cli("run", "--until-drained")
+        for envelope, side in names:
+            lines = job.daemon.read(f"{envelope}_{side}.json").splitlines()
+            self.assertEqual([line for line in lines if "ann@" in line][:1], [], (envelope, side))
+            self.assertEqual([sum(f'"op":"{op}"' in line for line in lines) for op in "rucd"], [200, 1, 1, 2], (envelope, side))
+
+    def test_rows_are_found_by_their_hidden_columns(self):
+        job = self.job("""CREATE TABLE items (email text PRIMARY KEY, n int); INSERT INTO items VALUES ('a@', 1), ('b@', 2), ('c@', 3);
+                          CREATE TABLE keyless AS TABLE items; ALTER TABLE keyless REPLICA IDENTITY FULL""", ("items", "keyless"))
+        job.capture_options = """transforms = [{type = "hash", secret = "0123456789abcdef", fields = ["after.email"]}]"""
+        job.start().settle()
+        for table in "items", "keyless":
+            job.source(f"UPDATE {table} SET n = 4 WHERE n = 1; UPDATE {table} SET email = 'd@' WHERE n = 2; DELETE FROM {table} WHERE n = 3")
+            job.settle()
+            self.assertEqual(job.target(f"SELECT n, length(email) FROM {table} ORDER BY n"), [(2, 64), (4, 64)])
+        job.no_dead_letters()
+
+    def test_a_masked_key_merges_no_rows(self):
+        job = self.job("CREATE TABLE items (email text PRIMARY KEY); INSERT INTO items VALUES ('a@'), ('b@')")
+        job.sink_options = """transforms = [{type = "mask", fields = ["after.email"]}]"""
+        job.start().complains("masked or removed a column of the key")
+        job.others_flow()
+        self.assertEqual(job.target("TABLE items"), [])
 
     def check_failed_change(self, side, key, rule):
         job = self.job(THREE_ITEMS)

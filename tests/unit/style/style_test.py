@@ -78,6 +78,7 @@ INCLUDES.update({
     "runtime/changes": ["core/base", "core/entry", "runtime/base", "sluice/abi/", HEADER_NAMES],
     # Steps and formats write headers, so they need their names.
     "runtime/transform": TRANSFORM + [HEADER_NAMES, "sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
+                                      "sdk/src/hidden_key.hpp",
                                       "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
                                       "sluice/csv_writer.hpp", "sluice/values/storage.hpp"],
     "runtime/transform/jq_worker": TRANSFORM,

@@ -5,12 +5,9 @@
 namespace sluice::transform::test {
 
 // github.com/scylladb/scylla-cdc-source-connector/issues/27
-TEST(ReportedSteps, MaskOfAColumnThatIsInsideTheEnvelopeIsReported) {
-  const auto chain = chain_of("{`type`:`mask`,`fields`:`ssn`}");
-  run_batch(*chain, {"{`op`:`c`,`before`:null,`after`:{`ssn`:{`value`:`1`}}}"});
-  const auto reports = chain->take_field_reports();
-  ASSERT_EQ(reports.size(), 1U);
-  EXPECT_EQ(reports[0].similar, "after.ssn");
+TEST(ReportedSteps, MaskOfAColumnThatIsInsideTheEnvelopeReachesIt) {
+  check("{`type`:`mask`,`fields`:`ssn`}",
+        {{"{`op`:`c`,`before`:null,`after`:{`ssn`:{`value`:`1`}}}", "{`op`:`c`,`before`:null,`after`:{`ssn`:`***`}}"}});
 }
 
 // github.com/apache/camel-kamelets/pull/2995

@@ -1,0 +1,289 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/transform/hiding/field_copies.hpp"
+
+#include <algorithm>
+
+#include <sluice/change/headers.hpp>
+
+#include "codec/value/json.hpp"
+#include "runtime/changes/records.hpp"
+#include "runtime/transform/fields/field_walk.hpp"
+#include "runtime/transform/fields/field_watch.hpp"
+#include "sdk/src/hidden_key.hpp"
+
+namespace sluice::transform {
+namespace {
+
+Value* member_at(Value& start, Path::Segments names) {
+  Value* at = &start;
+  for (std::size_t i = 0; at != nullptr && i < names.size(); ++i) at = at->find(names[i].name);
+  return at;
+}
+
+// The record's current key or header, without loading the metadata. An empty name stands for the key.
+std::string_view current_metadata(const Event& event, std::string_view header) {
+  if (event.loaded_metadata.is(Kind::kNull))
+    return as_text((header.empty() ? event.source->key : event.source->headers.find(header)).value_or(Bytes()));
+  const Value* found = event.loaded_metadata.find(header.empty() ? "key" : "headers");
+  if (found != nullptr && !header.empty()) found = found->find(header);
+  return found != nullptr ? found->text() : std::string_view();
+}
+
+bool comes_from_table(const Event& event) {
+  const RecordView& record = *event.source;
+  return !event.outbox_message && (event.unwrapped || changes::is_captured(record) || record.headers.find(cdc::kColumnsHeader));
+}
+
+// A new object with the fields of `first`, and those of `second` that it lacks.
+Value merged_objects(const Value& first, const Value& second, Arena& arena) {
+  Value merged = Value::object();
+  for (const Field& field : second.fields()) merged.append(arena, field.name, field.value);
+  for (const Field& field : first.fields()) merged.append(arena, field.name, field.value);
+  merged.merge_duplicates();
+  return merged;
+}
+
+Value parsed_or_same(const Value* value, Arena& arena) {
+  return value == nullptr ? Value() : parse_embedded(*value, arena).value_or(std::nullopt).value_or(*value);
+}
+
+// The envelope of a tombstone's delete event, as far as the headers tell it.
+Value envelope_of_tombstone(const RecordView& tombstone, Arena& arena) {
+  const auto table = changes::table_mention(tombstone);
+  Value source = table ? parse_json(table->header, arena).value_or(Value()) : Value();
+  if (const Value* const name = source.find("name")) source.set(arena, "table", *name);
+  Value envelope = Value::object();
+  envelope.append(arena, "op", Value::string("d"));
+  envelope.append(arena, "source", source);
+  return envelope;
+}
+
+}  // namespace
+
+// One event, while its copies are hidden.
+struct FieldCopies::Visit {
+  Event& event;
+  Arena& arena;
+  Value envelope{};
+  RecordShape shape = RecordShape::kRow;
+  bool is_wrapped = false;
+  bool hides_new = true;
+  bool hides_old = true;
+  bool hides_key = true;
+  bool has_changed_payload = false;
+
+  // Tests the condition with `row` as the new row, which each form of a path then finds. An undecided condition holds.
+  [[nodiscard]] bool holds(const Condition& when, const Value& around, Value row) const {
+    if (shape == RecordShape::kCollection) row = merged_objects(row, parsed_or_same(row.find("doc"), arena), arena);
+    Value rows = Value::object();
+    for (const std::string_view name : {"after", "fullDocument"}) rows.append(arena, name, row);
+    const Value unwrapped = merged_objects(rows, around, arena);
+    Event view = event;
+    view.value = merged_objects(unwrapped, row, arena);
+    if (is_wrapped || row.find("payload") == nullptr) view.value.set(arena, "payload", unwrapped);
+    view.tombstone = false;
+    view.modified = true;
+    return when.evaluate(view, arena).value_or(true);
+  }
+
+  void apply_condition(const Condition& when) {
+    if (when.payload_paths().empty() || (shape == RecordShape::kRow && !is_wrapped)) return;
+    if (shape == RecordShape::kTombstone) {
+      // It must get the same key as the delete event before it.
+      const Value key = parsed_or_same(event.metadata(arena).find("key"), arena);
+      const Value* const inner = connect_payload(key);
+      if (!when.tests_tombstone()) hides_key = holds(when, envelope_of_tombstone(*event.source, arena), inner != nullptr ? *inner : key);
+      return;
+    }
+    const bool is_mongo = shape == RecordShape::kMongoEvent;
+    const Value new_row = shape == RecordShape::kRow ? envelope : parsed_or_same(envelope.find(is_mongo ? "fullDocument" : "after"), arena);
+    const auto is_missing = [&](const Path& path) { return path.peek(event, arena) == nullptr; };
+    if (std::ranges::any_of(when.payload_paths(), is_missing)) hides_new = hides_old = hides_key = holds(when, envelope, new_row);
+    const Value old_row = parsed_or_same(envelope.find(is_mongo ? "fullDocumentBeforeChange" : "before"), arena);
+    if (shape == RecordShape::kRow || old_row.is(Kind::kNull)) return;
+    // Without a key, a sink finds the row by the old values, which must be the ones that it has stored.
+    hides_old = (hides_new && event.source->key) || holds(when, envelope, old_row);
+    if (new_row.is(Kind::kNull)) hides_key = hides_old;
+  }
+
+  [[nodiscard]] bool includes(const RowCopy& copy) const {
+    if (copy.shape != shape || copy.is_wrapped != is_wrapped || (copy.needs_table && !comes_from_table(event))) return false;
+    if (!copy.member.empty() && envelope.find(copy.member) != nullptr) return false;
+    if (copy.place == RowCopy::Place::kRecordKey || copy.place == RowCopy::Place::kDocumentKey) return hides_key;
+    return copy.place == RowCopy::Place::kOldRow ? hides_old : hides_new;
+  }
+};
+
+FieldCopies::FieldCopies(HidingStep step, Context context)
+    : step_(std::move(step)),
+      context_(std::move(context)),
+      hider_(context_.replace),
+      copies_(row_copies(step_, context_.steps, context_.index)),
+      hides_in_document_(hides_in_document(step_)) {}
+
+Result<void> FieldCopies::apply(Step& step, const Condition* when, bool is_selected, Event& event, Arena& arena, Events& out) const {
+  SLUICE_TRY(is_selected, hide_copies(when, is_selected, event, arena));
+  if (!is_selected) {
+    out.push_back(event);
+    return {};
+  }
+  if (step_.kind == HidingStep::Kind::kDelete || event.tombstone) return step.apply(event, arena, out);
+  SLUICE_CHECK(hide_in_lines(event, arena));
+  // The step may add the event's origin from these, so they change after it.
+  const std::vector<BareCopy> bare = bare_copies(event);
+  SLUICE_CHECK(step.apply(event, arena, out));
+  for (const BareCopy& copy : bare) hide_bare_copy(copy, out.back(), arena);
+  return {};
+}
+
+Result<bool> FieldCopies::hide_copies(const Condition* when, bool is_selected, Event& event, Arena& arena) const {
+  Value* const inner = connect_payload(event.value);
+  std::optional<Value> parsed;
+  if (inner != nullptr) {
+    SLUICE_TRY(parsed, parse_embedded(*inner, arena));
+  }
+  Value& payload = inner != nullptr ? *inner : event.value;
+  Visit visit{.event = event, .arena = arena, .envelope = parsed.value_or(payload), .is_wrapped = inner != nullptr};
+  visit.shape = event.tombstone ? RecordShape::kTombstone : shape_of(visit.envelope);
+  visit.hides_new = visit.hides_old = visit.hides_key = is_selected;
+  if (visit.shape == RecordShape::kCollection && hides_in_document_ && holds_raw_bson(visit.envelope))
+    return fail(Errc::kDecode, "the step cannot reach the fields of a document in BSON; set `raw_bson = false` on the source");
+  if (when != nullptr) visit.apply_condition(*when);
+  for (const RowCopy& copy : copies_) {
+    if (visit.includes(copy)) SLUICE_CHECK(hide_copy(copy, visit));
+  }
+  if (!visit.has_changed_payload) return visit.hides_new;
+  event.modified = true;
+  payload = visit.envelope;
+  if (parsed) SLUICE_CHECK(store_embedded(visit.envelope, payload, arena));
+  return visit.hides_new;
+}
+
+Result<void> FieldCopies::hide_copy(const RowCopy& copy, Visit& visit) const {
+  if (copy.place == RowCopy::Place::kRecordKey) {
+    SLUICE_TRY(const bool changed, hide_in_keys(copy.field, visit));
+    const bool is_change = visit.shape != RecordShape::kRow && visit.shape != RecordShape::kTombstone;
+    if (changed) give_up_key(visit.event, is_change, visit.arena);
+    return {};
+  }
+  Value* const holder = member_at(visit.envelope, copy.holder);
+  if (holder == nullptr) return {};
+  SLUICE_TRY(const bool changed, copy.place == RowCopy::Place::kUpdatedFields ? hider_.hide_in_update(*holder, copy.field, visit.arena)
+                                                                              : hider_.hide(*holder, copy.field, visit.arena));
+  if (!changed) return {};
+  visit.has_changed_payload = true;
+  context_.watches.at(copy.index)->found();
+  // It is a resume token or a copied document's id, and both contain the document's key.
+  if (Value* const id = copy.place == RowCopy::Place::kDocumentKey ? visit.envelope.find("_id") : nullptr)
+    SLUICE_CHECK(hider_.hide(*id, {}, visit.arena));
+  return {};
+}
+
+Result<bool> FieldCopies::hide_in_key(Value& key, Path::Segments field, const Visit& visit) const {
+  std::vector<FieldRoute> routes{route_of({}, field)};
+  if (field.empty()) routes.push_back({{.type = Path::Segment::Type::kEvery}});
+  if (!field.empty() && (key.text().contains(R"("schema")") || connect_payload(key) != nullptr))
+    routes.push_back(route_of({"payload"}, field));
+  // Debezium's key of a document is {"id": …}.
+  if (starts_with_names(field, {"_id"}) && visit.shape != RecordShape::kRow && !comes_from_table(visit.event)) {
+    routes.push_back(route_of({"id"}, field.subspan(1)));
+    routes.push_back(route_of({"payload", "id"}, field.subspan(1)));
+  }
+  bool changed = false;
+  for (const FieldRoute& route : routes) {
+    SLUICE_TRY(const bool found, hider_.hide(key, route, visit.arena));
+    changed = changed || found;
+  }
+  return changed;
+}
+
+Result<bool> FieldCopies::hide_in_keys(Path::Segments field, const Visit& visit) const {
+  Event& event = visit.event;
+  if (event.loaded_metadata.is(Kind::kNull)) {
+    const std::string_view key = current_metadata(event, {});
+    if (key.empty() || (!may_hold_field(key, field) && !starts_with_names(field, {"_id"}))) return false;
+  }
+  Value& metadata = event.metadata(visit.arena);
+  bool changed = false;
+  if (Value* const key = step_.key_is_replaced_earlier ? nullptr : metadata.find("key")) {
+    SLUICE_TRY(changed, hide_in_key(*key, field, visit));
+  }
+  const Value* const headers = metadata.find("headers");
+  for (Field& header : headers != nullptr ? headers->fields() : std::span<Field>()) {
+    if (changes::is_other_key_header(header.name)) SLUICE_CHECK(hide_in_key(header.value, field, visit));
+  }
+  return changed;
+}
+
+// Masked keys are no longer distinct, so a sink would merge their rows. A mirror would take a change without a key for one of a table
+// without a key, so the header makes it reject the change.
+void FieldCopies::give_up_key(Event& event, bool is_change, Arena& arena) const {
+  if (step_.kind == HidingStep::Kind::kHash || step_.key_is_replaced_later) return;
+  Value& metadata = event.metadata(arena);
+  if (!step_.key_is_read_later) metadata.set(arena, "key", {});
+  Value* const headers = metadata.find("headers");
+  if (is_change && headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, detail::kHiddenKeyHeader, Value::string("true"));
+}
+
+Result<void> FieldCopies::hide_in_lines(Event& event, Arena& arena) const {
+  for (const HidingStep::Line& kept : step_.lines) {
+    const auto is_hidden = [&](const HidingStep::Field& field) { return covers(field.route, kept.text); };
+    if (std::ranges::any_of(step_.fields, is_hidden)) continue;
+    const auto hide_line = [&](FieldMatch& line) -> Result<void> {
+      const bool is_json = line.value.is_container() || parse_embedded(line.value, arena).value_or(std::nullopt).has_value();
+      for (const HidingStep::Field& field : step_.fields) {
+        const FieldRoute& parsed = field.former.empty() ? field.route : field.former.back();
+        if (field.is_added || !covers(kept.result, parsed)) continue;
+        if (is_json) {
+          SLUICE_CHECK(hider_.hide(line.value, std::span(parsed).subspan(kept.result.size()), arena));
+          continue;
+        }
+        const auto replace = [&](FieldMatch& match) -> Result<void> {
+          SLUICE_CHECK(hider_.hide_in_line(line.value, match.value, arena));
+          return {};
+        };
+        SLUICE_CHECK(read_fields(event.value, field.route, arena, replace, Path::Matches::kWithFlattened));
+      }
+      return {};
+    };
+    SLUICE_CHECK(edit_fields(event.value, kept.text, arena, hide_line));
+  }
+  return {};
+}
+
+std::vector<FieldCopies::BareCopy> FieldCopies::bare_copies(const Event& event) const {
+  std::vector<BareCopy> copies;
+  const bool may_edit_key = step_.key_fields.empty() && !step_.key_is_replaced_earlier;
+  for (const HidingStep::Field& field : step_.fields) {
+    const FieldRoute& original = field.former.empty() ? field.route : field.former.back();
+    if (field.route.size() != 1 || original.size() != 1) continue;
+    const std::string& name = original.front().name;
+    auto header = context_.events != nullptr ? context_.events->of_topic(event.source_topic).origin_header_of(name) : std::nullopt;
+    const Value* const own = event.value.find(field.route.front().name);
+    // A source that keys its rows by one field says so in their description.
+    if (!header && own != nullptr && own->text() == current_metadata(event, {}) &&
+        current_metadata(event, cdc::kTableSchemaHeader).starts_with("key(\"" + name + "\")"))
+      header.emplace();
+    if (!header) continue;
+    if (header->empty() && !current_metadata(event, kSourceKeyHeader).empty()) header = kSourceKeyHeader;
+    if ((own == nullptr || own->text() == current_metadata(event, *header)) && (may_edit_key || !header->empty()))
+      copies.push_back({&field, *header});
+  }
+  return copies;
+}
+
+void FieldCopies::hide_bare_copy(const BareCopy& copy, Event& event, Arena& arena) const {
+  const Value* const hidden = event.value.find(copy.field->route.front().name);
+  if (hidden == nullptr || hidden->text() == current_metadata(event, copy.header)) return;
+  Value& metadata = event.metadata(arena);
+  if (copy.header.empty()) {
+    metadata.set(arena, "key", *hidden);
+    give_up_key(event, /*is_change=*/false, arena);
+  } else if (const Value* const headers = metadata.find("headers")) {
+    for (Field& header : headers->fields()) {
+      if (header.name == copy.header) header.value = *hidden;
+    }
+  }
+}
+
+}  // namespace sluice::transform
