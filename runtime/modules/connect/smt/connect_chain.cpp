@@ -23,6 +23,7 @@
 #include "runtime/modules/formats/framing.hpp"
 #include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/event.hpp"
+#include "runtime/transform/hiding/row_copies.hpp"
 
 namespace sluice::smt {
 namespace {
@@ -83,6 +84,7 @@ struct SmtStage {
   bool is_for_key = false;
   Predicate predicate{};
   bool negate = false;
+  Names hidden{};  // the fields that it masks or removes
 };
 
 void choose_smt_class(Settings& settings, SmtStage& stage) {
@@ -96,6 +98,8 @@ void choose_smt_class(Settings& settings, SmtStage& stage) {
         if (type != name && type != (each.package.empty() ? package : std::string(each.package)) + name) continue;
         stage.is_for_key = side == "$Key";
         stage.apply = each.make(settings);
+        if (each.name == "MaskField") stage.hidden = settings.list("fields");
+        if (each.name == "ReplaceField") stage.hidden = settings.list(settings.find("exclude") ? "exclude" : "blacklist");
         return;
       }
     }
@@ -103,6 +107,39 @@ void choose_smt_class(Settings& settings, SmtStage& stage) {
   settings.reject("type",
                   fmt::format("cannot be \"{}\" in a connector that uses Connect's classes; {}", type, transform::suggest(type, known)));
 }
+
+// Connect's classes see only the top level of a value, and ignore a missing field. This notes the fields that they have passed in the
+// clear.
+class MissedFields {
+ public:
+  // Call it before the stage is applied to `target`.
+  void note(const SmtStage& stage, const Datum& target, Arena& arena) {
+    for (const std::string_view name : stage.hidden) {
+      if (transform::has_nested_field(target.value, name, arena)) {
+        missed_.emplace_back(&stage, name);
+      } else if (target.value.find(name) != nullptr) {
+        std::erase_if(missed_, [&](const auto& miss) {
+          const auto& [earlier, path] = miss;
+          const bool is_same = path == name || (path.ends_with(name) && path[path.size() - name.size() - 1] == '.');
+          return is_same && earlier->is_for_key == stage.is_for_key;
+        });
+      }
+    }
+  }
+
+  // Throws DataError unless a later stage has hidden each missed field. Sets `step` to the stage that missed it.
+  void check(std::string_view& step) const {
+    if (missed_.empty()) return;
+    step = missed_.front().first->name;
+    throw DataError(
+        fmt::format("the field '{}' would pass in the clear, because the transform sees only top-level fields; put "
+                    "ExtractNewRecordState or Flatten before it",
+                    missed_.front().second));
+  }
+
+ private:
+  std::vector<std::pair<const SmtStage*, std::string_view>> missed_;
+};
 
 class ConnectChain final : public Chain {
  public:
@@ -276,14 +313,19 @@ class ConnectChain final : public Chain {
     transform::Originals originals;
     if (!stages_.empty()) originals.take(message.value.value, transform::Originals::Mode::kHide, steps_, arena_);
     if (trace != nullptr) trace->push_back(traced("input_format", message));
+    MissedFields missed;
     for (const SmtStage& stage : stages_) {
       step_ = stage.name;
-      if (!stage.predicate || stage.predicate(message) != stage.negate)
-        stage.apply(stage.is_for_key ? message.key : message.value, message);
+      if (!stage.predicate || stage.predicate(message) != stage.negate) {
+        Datum& target = stage.is_for_key ? message.key : message.value;
+        missed.note(stage, target, arena_);
+        stage.apply(target, message);
+      }
       if (const auto fits = transform::check_memory(arena_); !fits) throw DataError(std::string(fits.error().message()));
       if (trace != nullptr) trace->push_back(traced(stage.name, message));
       if (message.is_dropped) return;
     }
+    missed.check(step_);
     originals.restore(message.value.value);
     if (input.schema != message.value.schema || input.value.fields().data() != message.value.value.fields().data())
       std::erase_if(message.headers, [](const auto& header) { return std::ranges::count(kColumnHeaders, header.first) > 0; });

@@ -35,6 +35,15 @@ TEST(ConnectTransforms, SchemasFollowTheSteps) {
       "{`schema`:{`type`:`struct`,`fields`:[{`type`:`string`,`optional`:false,`field`:`id`}],`optional`:false},`payload`:{`id`:`7`}}");
 }
 
+TEST(ConnectTransforms, AFieldThatWouldPassInTheClearFailsTheRecord) {
+  const std::string event = "{`op`:`c`,`after`:{`email`:`ann`}}";
+  const std::string mask = "{`type`:`MaskField$Value`,`fields`:`email`}";
+  for (const std::string& step : {mask, std::string("{`type`:`ReplaceField$Value`,`exclude`:`after.email`}")})
+    EXPECT_TRUE(smt_result(step, event).contains("would pass in the clear")) << step;
+  EXPECT_EQ(smt_result(mask + ",{`type`:`ExtractField$Value`,`field`:`after`}," + mask, event), "{`email`:``}");
+  EXPECT_EQ(smt_result(mask, "{`sender`:{`email`:`ann`}}"), "{`sender`:{`email`:`ann`},`email`:null}");
+}
+
 TEST(ConnectTransforms, ASluiceFormatGetsDecodedValues) {
   EXPECT_EQ(smt_result("{`type`:`ValueToKey`,`fields`:`id`}", order_with("{`id`:7,`day`:19782}"),
                        "`input_format`:`JsonConverter`,`output_format`:`json`,`output_key_format`:`StringConverter`"),
