@@ -2,6 +2,7 @@
 #include "runtime/transform/hiding/field_copies.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <sluice/change/headers.hpp>
 
@@ -56,6 +57,18 @@ Value envelope_of_tombstone(const RecordView& tombstone, Arena& arena) {
   envelope.append(arena, "op", Value::string("d"));
   envelope.append(arena, "source", source);
   return envelope;
+}
+
+// The SQL sinks would create a polled table with the key in this header.
+void remove_key_from_columns(Value& header, Arena& arena) {
+  constexpr std::array<std::size_t, 2> kKeyItems{2, 6};
+  const Value columns = parsed_or_same(&header, arena);
+  for (const Field& column : columns.fields()) {
+    for (const std::size_t item : kKeyItems) {
+      if (item < column.value.items().size()) column.value.items()[item] = Value::number("0");
+    }
+  }
+  header = columns;
 }
 
 }  // namespace
@@ -222,7 +235,9 @@ void FieldCopies::give_up_key(Event& event, bool is_change, Arena& arena) const 
   Value& metadata = event.metadata(arena);
   if (!step_.key_is_read_later) metadata.set(arena, "key", {});
   Value* const headers = metadata.find("headers");
-  if (is_change && headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, detail::kHiddenKeyHeader, Value::string("true"));
+  if (headers == nullptr || !headers->is(Kind::kObject)) return;
+  if (is_change) return headers->set(arena, detail::kHiddenKeyHeader, Value::string("true"));
+  if (Value* const columns = event.tombstone ? nullptr : headers->find(cdc::kColumnsHeader)) remove_key_from_columns(*columns, arena);
 }
 
 Result<void> FieldCopies::hide_in_lines(Event& event, Arena& arena) const {

@@ -336,7 +336,7 @@ class Copies(Shop, CommandCase):
         self.assertIn("need a replica set", self.refusal(self.url, "copy.db", "--follow"))
 
     def test_every_id_can_end_a_chunk(self):
-        """The first chunk of a snapshot has 256 documents, so each collection's ends at another type."""
+        # A snapshot's first chunk has 256 documents, or fills one response. It ends at another type in each collection.
         self.db.ids.insert_many([{"_id": each} for each in [kind(7) for kind in ID_KINDS] + SINGLE_IDS if "\0" not in str(each)])
         ordered = list(self.db.ids.find().sort("_id"))
         self.db.ids.drop()

@@ -77,6 +77,14 @@ class Transforms(MirrorCase):
         job.others_flow()
         self.assertEqual(job.target("TABLE items"), [])
 
+    def test_a_masked_key_merges_no_polled_rows(self):
+        job = self.job("CREATE TABLE items (email text PRIMARY KEY, n int NOT NULL UNIQUE); INSERT INTO items VALUES ('a@', 1), ('b@', 2)")
+        source = job_section("source", "postgres_source", connection=job.source.uri(), table="items", cursor_columns=["n"],
+                             transforms=[{"type": "mask", "fields": ["email"]}])
+        job.daemon.deploy("polled", "edition = 3\n" + source + job_section("sink", "postgres_sink", connection=job.target.uri()))
+        job.daemon.cli("run", "--until-drained")
+        self.assertEqual(job.target("TABLE polled ORDER BY n"), [("***", 1), ("***", 2)])
+
     def check_failed_change(self, side, key, rule):
         job = self.job(THREE_ITEMS)
         setattr(job, side, FAILS_ON_BAD.format(rule))
