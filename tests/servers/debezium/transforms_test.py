@@ -143,6 +143,10 @@ def make_job(rng, debezium, is_old=False):
 
     steps = debezium_transforms(rng, is_old) if debezium else []
     steps += [kafka_transform(rng, list(columns)) for _ in range(rng.randint(0, 1) if debezium else rng.randint(1, 3))]
+    # Sluice fails an envelope whose column Connect would pass in the clear, so only its key can be compared.
+    is_envelope = debezium and not any(step["type"].endswith("ExtractNewRecordState") for step in steps)
+    if is_envelope and ("MaskField" in steps[-1]["type"] or "exclude" in steps[-1]):
+        steps[-1]["type"] = steps[-1]["type"].replace("$Value", "$Key")
     connector = {f"input{side}_format": json_converter(rng, schemas) for side in ("", "_key")}
     connector |= {f"output{side}_format": rng.choice([STRING, json_converter(rng, False), json_converter(rng, True)]) for side in ("", "_key")}
     return {"connector": connector | {"transforms": steps}, "topic": TOPIC, "records": [record() for _ in range(12)]}
