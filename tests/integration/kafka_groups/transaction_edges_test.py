@@ -20,6 +20,10 @@ TOPIC = "shop.orders"
 API_VERSIONS, END_TXN, DESCRIBE_TRANSACTIONS = 18, 26, 65
 
 
+def log_dump(*arguments):
+    return subprocess.run([BUILD / "bin/sluice", "log", "dump", *arguments], capture_output=True, text=True, check=False)
+
+
 class WithTopic(unittest.TestCase):
     def setUp(self):
         self.daemon = self.enterContext(Daemon(BUILD, settings=LISTENER)).start()
@@ -128,7 +132,8 @@ class Dump(WithTopic):
 
     def dump(self, path):
         """Returns the first letter of each payload, and the warnings."""
-        done = subprocess.run([BUILD / "bin/sluice", "log", "dump", path, "--records"], capture_output=True, text=True, check=True)
+        done = log_dump(path, "--records")
+        self.assertEqual(done.returncode, 0, done.stderr)
         return "".join(json.loads(line)["payload"][0] for line in done.stdout.splitlines()), done.stderr
 
     def test_prints_committed_records_and_reports_open_ones(self):
@@ -150,6 +155,28 @@ class Dump(WithTopic):
         dumps = [self.dump(path) for path in sorted(self.back_up().glob("*.log"))]
         self.assertGreater(len(dumps), 4)
         self.assertEqual(["".join(texts) for texts in zip(*dumps, strict=True)], ["abcde", ""])
+
+    def test_a_repeated_begin_keeps_the_records_before_it(self):
+        self.writer.begin(TOPIC, [letter * 700_000 for letter in "abcde"])
+        self.daemon.write("sluice.toml", self.daemon.read("sluice.toml").replace(LISTENER, LISTENER.replace(":0", f":{self.daemon.port('kafka')}")))
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.start()
+        self.writer.commit()
+        self.assertEqual("".join(self.dump(path)[0] for path in sorted(self.back_up().glob("*.log"))), "abcde")
+
+    def test_records_whose_begin_and_end_are_lost_do_not_join_the_next_transaction(self):
+        self.writer.begin(TOPIC, [letter * 700_000 for letter in "XYZ"]).abort()
+        self.writer.begin(TOPIC, "a").commit()
+        first, *_, last = sorted((directory := self.back_up()).glob("*.log"))
+        entries = [json.loads(line) for line in log_dump(last, "--json").stdout.splitlines()][:-1]
+        start, _, end = next(entries[i:i + 3] for i, entry in enumerate(entries) if "end" in entry["kind"])
+        with last.open("r+b") as file:
+            file.seek(start["position"])
+            file.write(b"\xff" * (end["position"] - start["position"]))
+        first.unlink()
+        done = log_dump(directory, "--records")
+        self.assertEqual((done.returncode, [json.loads(line)["payload"][0] for line in done.stdout.splitlines()]), (1, ["a"]))
+        self.assertIn("left out", done.stderr)
 
 
 class DelayedRequest(unittest.TestCase):

@@ -11,6 +11,12 @@ namespace sluice::app {
 
 void DumpedTransactions::add(const entry::EntryView& entry) {
   const entry::EntryHeader& header = entry.header();
+  if (std::exchange(last_op_, header.op).next() != header.op) {
+    // The missing entries may have ended a transaction. Without its begin, a later end could not be told from its own.
+    for (auto& [id, producer] : producers_) {
+      if (!producer.has_begun) producer.first_offset.reset();
+    }
+  }
   if (header.has(entry::flag::kTransactional)) {
     std::optional<Offset>& first = producers_[header.producer().id].first_offset;
     if (first) return;
@@ -27,6 +33,10 @@ void DumpedTransactions::add(const entry::EntryView& entry) {
   const auto* end = std::get_if<partition::EndTransaction>(&*op);
   const bool ends_current = end != nullptr && producer.has_begun && transaction->number == producer.number;
   if (!ends_current && transaction->number <= producer.number) return;  // a late or repeated step
+  if (end == nullptr && !producer.has_begun) {                          // keeps the records, because a new coordinator repeats the begin
+    producer = {.number = transaction->number, .has_begun = true, .first_offset = producer.first_offset};
+    return;
+  }
   if (end != nullptr && producer.first_offset && (ends_current || !producer.has_begun)) {
     const auto at = outcomes_.find({transaction->producer_id, *producer.first_offset});
     at->second = end->commits ? Outcome::kCommitted : Outcome::kAborted;

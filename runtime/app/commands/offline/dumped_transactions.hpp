@@ -29,6 +29,7 @@ class DumpedTransactions {
     std::optional<Offset> first_offset{};  // of its undecided records
   };
 
+  Op last_op_;
   std::map<std::int64_t, Producer> producers_;
   // By producer id and first offset. It has an item only where a producer's outcome changes.
   std::map<std::pair<std::int64_t, Offset>, Outcome> outcomes_;
