@@ -250,7 +250,7 @@ void expose_compaction(Families& out, const std::vector<client::TopicInfo>& topi
 
 void expose_topics(Families& out, const std::vector<client::TopicInfo>& topics) {
   const auto first = out.gauge("sluice_partition_first_offset", "The earliest offset that may be read.");
-  const auto next = out.gauge("sluice_partition_next_offset", "One past the newest committed record.");
+  const auto next = out.gauge("sluice_partition_next_offset", "The end of the log, which includes records behind an open transaction.");
   const auto size = out.gauge("sluice_partition_size_bytes", "Bytes of the partition's log files.");
   const auto refused = out.gauge("sluice_partition_refused", "1 if the partition is not served until an operator acts.");
   const auto unavailable =

@@ -128,7 +128,10 @@ class Migration {
   // An imported batch can skip offsets, which only a read shows.
   Result<void> find_gaps(client::TopicInfo& topic) {
     std::size_t room = kMigrationGapsMax;
-    for (const client::PartitionInfo& part : topic.partitions) room += part.gaps.size();
+    for (const client::PartitionInfo& part : topic.partitions) {
+      SLUICE_TRY(const auto state, state_of(part.ref));
+      room += state.gaps().size();
+    }
     for (client::PartitionInfo& part : topic.partitions) {
       part.gaps.clear();
       Offset expected = part.first_offset;
