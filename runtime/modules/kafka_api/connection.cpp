@@ -156,7 +156,9 @@ void Connection::check_timeouts() {
   if (!is_logged_in() && now - opened_at_ > kLoginTimeout) return close("it did not log in in time");
   const bool transfers = is_writing_ || (frame_ && !frame_is_complete_);
   if (transfers && now - active_at_ > kTransferTimeout) return close("it stopped in the middle of a request or response");
-  if (slots_.empty() && now - active_at_ > kIdleTimeout) close();
+  if (!slots_.empty()) return;
+  const bool is_stale = !frame_ && caller_->connected_at < context_->stale_before();
+  if (now - active_at_ > (is_stale ? kStaleIdleTimeout : kIdleTimeout)) close();
 }
 
 void Connection::check_key() {

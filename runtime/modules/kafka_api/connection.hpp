@@ -21,13 +21,16 @@ inline constexpr std::size_t kConnectionRequestsInFlightMax = 2048;
 inline constexpr std::chrono::seconds kLoginTimeout{30};
 inline constexpr std::chrono::seconds kTransferTimeout{60};  // without progress in the middle of a request or response
 inline constexpr std::chrono::minutes kIdleTimeout{10};
+// Of a connection that the coordinator would close at its next transactional request. KafkaJS does not repeat such a request.
+inline constexpr std::chrono::seconds kStaleIdleTimeout{1};
 
 // What the connections of all ports share. Thread-safe.
 class ConnectionContext {
  public:
   Dispatcher dispatcher;  // constant while connections are open
   std::shared_ptr<Counters> counters = std::make_shared<Counters>();
-  std::function<void()> on_close;  // of a connection; constant like the dispatcher
+  std::function<void()> on_close;                  // of a connection; constant like the dispatcher
+  std::function<Clock::Monotonic()> stale_before;  // see GroupCoordinator::stale_before(); also constant
   ProduceMemory produce_memory;
   MemoryAccount response_memory;  // from the first read of a fetch until its response is written
   MemoryAccount session_memory;

@@ -46,7 +46,7 @@ EventLoop::Connections::iterator EventLoop::add(std::shared_ptr<Connection> conn
 
 void EventLoop::check_timeouts_later() {
   if (connections_.empty() || std::exchange(timer_is_set_, true)) return;
-  timer_.expires_after(std::chrono::seconds(5));
+  timer_.expires_after(std::chrono::seconds(1));
   timer_.async_wait([this](boost::system::error_code) {
     timer_is_set_ = false;
     for (const auto& connection : connections()) connection->check_timeouts();

@@ -8,6 +8,7 @@
 #include "runtime/api/http/access/listen.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/modules/kafka_api/connection.hpp"
+#include "runtime/modules/kafka_api/groups/coordinator.hpp"
 #include "runtime/modules/kafka_api/groups/handlers/group_handlers.hpp"
 #include "runtime/modules/kafka_api/handlers/handlers.hpp"
 #include "runtime/modules/kafka_api/handlers/time_search.hpp"
@@ -56,6 +57,7 @@ class Listener::Impl {
         compressors_(std::in_place, options.threads) {
     if (connections_max_ < options.connections_max) logging::Logger().info("Kafka clients are served up to {}", limit_name_);
     context_->on_close = [this] { claim_descriptors(); };
+    context_->stale_before = [&groups] { return groups.stale_before(); };
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
     add_group_handlers(context_->dispatcher, broker_, groups, sink_groups_);

@@ -25,9 +25,9 @@ class Faults(unittest.TestCase):
         self.cluster.nodes[0].create_topic("shop/orders", partitions=len(PARTITIONS))
         self.servers = self.cluster.bootstrap()
 
-    def coordinator(self):
+    def coordinator(self, asked=None):
         def found():
-            with Connection(address_of(self.cluster.nodes[0])) as wire:
+            with Connection(address_of(asked or self.cluster.nodes[0])) as wire:
                 address = wire.coordinator()
             return next((node for node in self.cluster.nodes if address_of(node) == address), None)
         return eventually(found, "a coordinator")
@@ -40,6 +40,14 @@ class Faults(unittest.TestCase):
         dropped.abort()
         for partition in PARTITIONS:
             self.assertEqual(read_to_end(self.servers, TOPIC, partition), ({0: "a"}, 4))
+
+    def test_a_new_coordinator_closes_idle_connections_before_a_producer_needs_them(self):
+        Writer(self.servers, "t")
+        previous = self.coordinator()
+        idle = {node: self.enterContext(Connection(address_of(node))) for node in self.cluster.nodes if node is not previous}
+        previous.kill()
+        elected = eventually(lambda: idle.get(self.coordinator(next(iter(idle)))), "a new coordinator")
+        self.assertTrue(elected.wire.is_closed())
 
     def test_a_backup_under_load_holds_whole_transactions_with_their_offsets(self):
         done, commits = threading.Event(), []

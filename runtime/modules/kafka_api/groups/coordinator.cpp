@@ -164,8 +164,10 @@ Result<void> GroupCoordinator::serve(const GroupLog::Term& term, StepSender& sen
   logging::Logger().info("this node coordinates the consumer groups; loaded {} group(s) and {} transactional id(s)", stored.groups.size(),
                          stored.transactions.size());
   TermClock clock;
-  auto table = std::make_unique<TransactionTable>(std::move(stored), leader_.cluster_id(), limits_, system_random(), clock.now(),
-                                                  system_clock().monotonic());
+  const Clock::Monotonic loaded_at = system_clock().monotonic();
+  if (!stored.transactions.empty()) stale_before_ = loaded_at;
+  auto table =
+      std::make_unique<TransactionTable>(std::move(stored), leader_.cluster_id(), limits_, system_random(), clock.now(), loaded_at);
   {
     const std::lock_guard lock(mutex_);
     table_ = std::move(table);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <memory>
 #include <mutex>
@@ -44,6 +45,8 @@ class GroupCoordinator {
   // Returns when no load is in progress, or after the timeout.
   void await_load(std::chrono::milliseconds timeout);
 
+  // Connections that were opened before this time cannot continue a producer's transactions here. 0 if no producer was loaded.
+  [[nodiscard]] Clock::Monotonic stale_before() const { return stale_before_; }
   // Why calls fail on a node that leads the partition.
   [[nodiscard]] std::string problem();
   // Ends the service. The destructor waits for a call to the log, so close the log in between.
@@ -71,6 +74,7 @@ class GroupCoordinator {
   client::LeaderClient& leader_;
   GroupLog log_;
   const GroupLimits limits_;
+  std::atomic<Clock::Monotonic> stale_before_{};
 
   std::mutex mutex_;  // guards the rest
   std::condition_variable_any woken_;
