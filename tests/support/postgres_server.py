@@ -185,5 +185,6 @@ class ColdStandby(Standby):
 
 
 if __name__ == "__main__":
-    with Postgres() as server:
+    # An automatic ANALYZE is a write transaction, which makes an interrupted one-time read start over.
+    with Postgres(autovacuum="off") as server:
         sys.exit(subprocess.run(sys.argv[1:], env={**server.env, "SLUICE_THROWAWAY_POSTGRES": "1"}, check=False).returncode)

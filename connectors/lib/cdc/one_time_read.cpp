@@ -8,6 +8,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/cdc/one_time_codes.hpp"
 #include "connectors/lib/cdc/query_settings.hpp"
 #include "connectors/lib/cdc/value_form.hpp"
 
@@ -19,6 +20,7 @@ constexpr std::uint64_t kStatusSpacingNs = 200'000'000;
 constexpr std::int64_t kRowsPerStep = 64;
 constexpr std::size_t kBytesPerStep = 256U << 10U;
 constexpr int kFailuresBeforeHold = 3;
+constexpr std::int64_t kRestartsMax = 5;  // in a row, after errors
 constexpr std::string_view kReadAgain = "run the job again, or restart the connector";
 
 }  // namespace
@@ -69,6 +71,12 @@ bool OneTimeRead::is_due(const SnapshotView::Table& table) const {
 }
 
 void OneTimeRead::connect() {
+  if (gives_up_) {
+    throw FatalError(
+        kSnapshotInterrupted,
+        fmt::format("the read has lost its snapshot {} times, and starts over each time{}", kRestartsMax + 1, last_failure_),
+        {.hint = fmt::format("Fix the cause. Then {}. Without `snapshot_only`, a read continues after a failure.", kReadAgain)});
+  }
   std::unique_ptr<SnapshotView> view = checked_.take();
   if (!view) {
     view = database_.connect();
@@ -86,15 +94,21 @@ void OneTimeRead::connect() {
     if (!held_.contains(table.id) && !state_.is_done(table.id)) ids.insert(table.id);
   }
   has_read_all_ = ids.empty();
-  if (has_read_all_) return;
+  if (has_read_all_) return note_end();
+  // A read that starts over needs its done tables again.
+  for (const auto& [id, table] : state_.job->tables) {
+    if (can_start_over() && state_.has_partial_read() && table.done && !table.is_settled) ids.insert(id);
+  }
   listing_ = view->begin(ids);
+  const std::string interrupted = state_.job->current;
+  if (std::ranges::any_of(listing_.tables, [this](const auto& table) { return is_due(table); }) && !adopt_snapshot()) return;
   view_ = std::move(view);
   for (std::size_t i = 0; i < listing_.tables.size(); ++i) {
-    if (is_due(listing_.tables[i])) due_.insert(listing_.tables[i].id == state_.job->current ? due_.begin() : due_.end(), i);
+    if (is_due(listing_.tables[i])) due_.insert(listing_.tables[i].id == interrupted ? due_.begin() : due_.end(), i);
   }
   view_->expect(due_);
   if (!state_.job->tables.empty() && !due_.empty())
-    context_.log(LogLevel::kInfo, fmt::format("continuing in a new snapshot; tables left to read: {}", due_.size()));
+    context_.log(LogLevel::kInfo, fmt::format("tables to read in a new snapshot: {}", due_.size()));
   OneTimeState::Job job = *state_.job;
   job.commit = std::max(job.commit + 2, listing_.position);
   state_.set(std::move(job));
@@ -102,6 +116,45 @@ void OneTimeRead::connect() {
   // Sinks skip an event whose position they have seen, so no later snapshot may get this one.
   outbox_.checkpoint(state_);
   outbox_.barrier();
+}
+
+bool OneTimeRead::adopt_snapshot() {
+  if (state_.job->is_finished) state_.settle();
+  const bool is_same = !listing_.snapshot.empty() && listing_.snapshot == state_.job->snapshot;
+  const bool starts_over = !is_same && can_start_over() && state_.has_partial_read();
+  gives_up_ = starts_over && state_.job->failures > kRestartsMax;
+  if (starts_over && !gives_up_) state_.start_over();
+  OneTimeState::Job job = *state_.job;
+  // The next start of a read that gives up gets as many attempts.
+  if (is_same || gives_up_) job.failures = 0;
+  if (!is_same && !gives_up_) {
+    job.snapshot = listing_.snapshot;
+    job.is_mixed = state_.has_partial_read() || std::ranges::any_of(job.tables, [](const auto& entry) { return entry.second.done; });
+  }
+  state_.set(std::move(job));
+  outbox_.checkpoint(state_);
+  return !gives_up_;
+}
+
+void OneTimeRead::note_end() {
+  if (!state_.has_partial_read() || !std::ranges::all_of(listing_.tables, [this](const auto& table) { return state_.is_done(table.id); }))
+    return;
+  OneTimeState::Job job = *state_.job;
+  job.is_finished = true;
+  job.failures = 0;
+  state_.set(std::move(job));
+  outbox_.checkpoint(state_);
+}
+
+// The count is stored, because the host replaces an instance that fails twice in a row.
+void OneTimeRead::note_failure(const std::exception& error) {
+  if (!view_ || !can_start_over() || !state_.has_partial_read() || dynamic_cast<const CancelledError*>(&error) != nullptr) return;
+  last_failure_ =
+      fmt::format("; the last error was in table {}: {}", due_.empty() ? "" : listing_.tables[due_.front()].label, error.what());
+  OneTimeState::Job job = *state_.job;
+  ++job.failures;
+  state_.set(std::move(job));
+  outbox_.checkpoint(state_);
 }
 
 void OneTimeRead::disconnect() {
@@ -118,12 +171,13 @@ void OneTimeRead::poll(const PollRequest& request, SourceWriter& writer) {
     return;
   }
   try {
-    if (!view_ && !has_read_all_) connect();
+    if (!view_ && !has_read_all_ && outbox_.empty()) connect();
     emitter_.begin_poll(request, writer.takes_blocks());
     if (view_) fill(request);
     emitter_.end_block();
-  } catch (const std::exception&) {
+  } catch (const std::exception& error) {
     emitter_.end_block();
+    note_failure(error);
     disconnect();
     show_status();
     throw;
@@ -297,7 +351,8 @@ void OneTimeRead::finish_table() {
     emitter_.marker(read_->events, {.kind = Marker::Kind::kEnd, .commit = state_.job->commit, .index = ++index_}, read_->time_us);
   if (!held_.contains(id)) {
     OneTimeState::Job job = *state_.job;
-    job.tables[id] = {.rows = state_.rows, .done = true};
+    job.tables[id].rows = state_.rows;
+    job.tables[id].done = true;
     state_.set(std::move(job));
   }
   leave_table();
@@ -318,6 +373,7 @@ void OneTimeRead::leave_table() {
   outbox_.checkpoint(state_);
   read_.reset();
   due_.pop_front();
+  if (due_.empty()) note_end();
 }
 
 void OneTimeRead::on_result(BatchResult result) {
@@ -364,10 +420,26 @@ std::string OneTimeRead::act(const ActionRequest& request) {
   return snapshot_response(labels);
 }
 
+void OneTimeRead::add_snapshot_conditions(StatusBoard::Conditions& conditions) const {
+  if (state_.job->restarts > 0) {
+    add_condition(
+        conditions, "",
+        {kSnapshotRestarted, "the read lost its snapshot and started over, so a sink that ignores truncate events has rows twice"},
+        Severity::kInfo);
+  }
+  if (!state_.job->is_mixed || !database_.has_snapshots) return;
+  // With truncate events, the later tables were added or requested after a read had finished.
+  add_condition(conditions, "",
+                {kSnapshotMixed, "the tables were read in more than one snapshot, so they may show different moments",
+                 "To get one moment, request a snapshot of all tables."},
+                can_start_over() ? Severity::kInfo : Severity::kWarning);
+}
+
 void OneTimeRead::show_status() {
   next_status_ns_ = context_.monotonic_ns() + kStatusSpacingNs;
   const OneTimeState::Job& job = *state_.job;
   StatusBoard::Conditions conditions = listing_.conditions;
+  add_snapshot_conditions(conditions);
   StatusBoard::Tables tables;
   std::set<std::string> unlisted;
   for (const auto& [id, table] : job.tables) {
@@ -379,7 +451,9 @@ void OneTimeRead::show_status() {
     const auto held = held_.find(table.id);
     if (job.scope == listing_.scope && state_.is_done(table.id)) {
       // A table is done only once the log has its last rows.
-      shown.state = stored_.is_done(table.id) && stored_.job->generation == job.generation ? "done" : "snapshot";
+      const bool is_stored =
+          stored_.is_done(table.id) && stored_.job->generation == job.generation && stored_.job->restarts == job.restarts;
+      shown.state = is_stored ? "done" : "snapshot";
       shown.rows_done = shown.rows_total = job.tables.at(table.id).rows;
     } else if (const Problem& problem = held != held_.end() ? held->second : table.problem) {
       add_condition(conditions, table.label, problem, Severity::kError);
@@ -392,7 +466,7 @@ void OneTimeRead::show_status() {
   for (const std::string& id : unlisted) {
     add_condition(conditions, id,
                   {database_.code_prefix + ".snapshot",
-                   fmt::format("copies of table {} are incomplete: it was dropped, renamed or excluded before its read had ended", id),
+                   fmt::format("copies of table {} are incomplete: it was dropped, renamed or excluded before the read had ended", id),
                    "Remove its rows from the destination."},
                   Severity::kWarning);
   }

@@ -21,6 +21,9 @@ namespace sluice::cdc {
 
 // The mode `snapshot_only` of a change source. It sends each table once, with the records of an ordinary snapshot, and then finishes.
 //
+// All tables of a read come from one snapshot. If that is lost, the read starts over, unless the next one provably has the same rows.
+// See ADR 131.
+//
 // Consumers that only append cannot recognize a repeated row. A read therefore continues after a key only if the log certainly ends with
 // that row. Otherwise the table starts again with a begin marker.
 class OneTimeRead {
@@ -30,6 +33,7 @@ class OneTimeRead {
     SnapshotRequest::Dialect dialect;
     RetryPolicy connect_policy;
     std::function<std::unique_ptr<SnapshotView>()> connect;
+    bool has_snapshots = true;  // false if a view shows each row as it is when it is read, so that starting over gains nothing
   };
 
   OneTimeRead(const CaptureSettings& settings, Context& context, Database database);
@@ -60,6 +64,12 @@ class OneTimeRead {
   void restore(OneTimeState stored);
   void inspect();
   void connect();
+  [[nodiscard]] bool can_start_over() const { return database_.has_snapshots && settings_.emits_truncates(); }
+  // Decides which of the sent rows stay valid beside those of the new snapshot. Returns false if the read gives up.
+  [[nodiscard]] bool adopt_snapshot();
+  // Stores that the read has finished, if every table is done.
+  void note_end();
+  void note_failure(const std::exception& error);
   void disconnect();
   [[nodiscard]] bool is_due(const SnapshotView::Table& table) const;
   void fill(const PollRequest& request);
@@ -76,6 +86,7 @@ class OneTimeRead {
   void fail_table(const Outcome& error);
   void leave_table();
   [[nodiscard]] Change next_change(char op, const Tuple* row);
+  void add_snapshot_conditions(StatusBoard::Conditions& conditions) const;
   void show_status();
 
   const CaptureSettings& settings_;
@@ -97,6 +108,8 @@ class OneTimeRead {
   BlockKeys block_keys_;                 // of the open block; none is open between polls
   std::map<std::string, Problem> held_;  // by id; not stored, so the next start tries again
   std::map<std::string, int> failures_;  // by id, since the last progress that a new connection keeps
+  std::string last_failure_;             // that has ended a snapshot
+  bool gives_up_ = false;                // once the outbox is empty
   std::int64_t index_ = 0;
   bool has_read_all_ = false;
   bool is_finished_ = false;

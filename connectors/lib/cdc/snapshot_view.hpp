@@ -35,6 +35,7 @@ class SnapshotView {
     std::int64_t position = 0;  // the commit position that an ordinary snapshot would have now
     std::vector<Table> tables = {};
     StatusBoard::Conditions conditions = {};  // about the settings
+    std::string snapshot = {};                // from begin(); two snapshots have the same rows if this is equal and not empty
   };
 
   struct Layout {

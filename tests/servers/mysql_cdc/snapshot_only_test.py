@@ -19,6 +19,8 @@ class UnloggedServer(MysqlServer):
 
 
 class Copies(OneTimeCases, CaptureCase):
+    knows_unchanged_source = False
+
     @classmethod
     def setUpClass(cls):
         cls.server = UnloggedServer.launch(cls.addClassCleanup)
@@ -54,7 +56,7 @@ class Copies(OneTimeCases, CaptureCase):
         self.assertEqual(job.differences("items", "keyless", "plain", "child", "history", "other"), "")
         self.assertNotIn("reading the snapshot", run_once(job))
 
-    def test_unreadable_tables_fail_the_job_and_the_next_run_reads_only_them(self):
+    def test_unreadable_tables_fail_the_job_and_the_next_run_starts_over(self):
         job = self.copy(f"{THREE_ITEMS} CREATE TABLE private (id INT); CREATE TABLE users (id INT PRIMARY KEY, password TEXT);"
                         "INSERT INTO users VALUES (1, 'withheld');", ["SELECT ON items", "SELECT (id) ON users"], tables=["items", "private", "users"])
         output = run_once(job, code=1)
@@ -62,7 +64,7 @@ class Copies(OneTimeCases, CaptureCase):
             self.assertRegex(output, cause)
         job.source(f"GRANT SELECT ON private TO {job.name}")
         job.capture["exclude_columns"] = ["users.password"]
-        self.assertEqual(run_once(job).count("reading the snapshot"), 2)
+        self.assertEqual(run_once(job).count("reading the snapshot"), 3)
         self.assertEqual(job.differences("items", "private", "users", without=["password"]), "")
 
     def test_a_migration_waits_for_a_table_that_is_yet_to_be_read(self):

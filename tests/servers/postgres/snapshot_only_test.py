@@ -30,6 +30,8 @@ def records(job, topic):
 class OneTimeCases:
     """For both change sources. A subclass has `copy`, `topic`, `end_sessions` and `label`."""
 
+    knows_unchanged_source: bool  # so that an interrupted read can continue
+
     def progress(self, job, table):
         return job.tables(job.source_key).get(self.label(table), {}).get("rows_done", 0)
 
@@ -54,14 +56,15 @@ class OneTimeCases:
         self.is_done(job, "early")
         self.reads_on(job)
         self.assertEqual(job.daemon.stop(), 0)
-        job.start().daemon.wait_for_log("resuming after")
+        job.start().daemon.wait_for_log("resuming after" if self.knows_unchanged_source else "tables to read in a new snapshot: 3")
         self.reads_on(job)
         job.daemon.kill()
         del job.capture["snapshot_rows_per_second"]
         self.is_done(job.start(), "early", "items", "other")
         job.arrives("early", "items", "other")
         job.no_complaints()
-        self.assertEqual(self.reads(job, "early"), [[1, 2, 3]])
+        early = self.reads(job, "early")
+        self.assertEqual(early, [[1, 2, 3]] * (1 if self.knows_unchanged_source else len(early)))
         self.assertEqual([self.progress(job, table) for table in ("early", "items")], [3, MANY_ROWS])
         reads = self.reads(job, "items")
         for ids in reads:
@@ -69,20 +72,39 @@ class OneTimeCases:
         self.assertEqual(len(reads[-1]), MANY_ROWS)
         return len(reads)
 
-    def test_only_a_kill_starts_the_interrupted_table_again(self):
-        self.assertEqual(self.interrupt(whole_transactions=False), 2)
+    def test_only_a_kill_starts_an_unchanged_table_again(self):
+        self.assertEqual(self.interrupt(whole_transactions=False), 2 if self.knows_unchanged_source else 3)
 
-    def test_a_table_in_the_connectors_own_topic_continues_after_a_kill(self):
-        self.assertEqual(self.interrupt(whole_transactions=True), 1)
+    def test_an_unchanged_table_in_the_connectors_own_topic_continues_after_a_kill(self):
+        self.assertEqual(self.interrupt(whole_transactions=True), 1 if self.knows_unchanged_source else 3)
 
-    def test_a_lost_connection_repeats_no_row(self):
+    def test_a_lost_connection_repeats_no_row_of_an_unchanged_source(self):
         job = self.copy(f"{ITEMS} {numbered('items', 50)}", snapshot_chunk_rows=5, **SLOW).start()
         job.wait(lambda: self.progress(job, "items"), "the first rows")
         self.end_sessions(job)
         self.is_done(job, "items", "other")
-        self.assertEqual(self.reads(job, "items"), [list(range(1, 51))])
+        self.assertEqual(self.reads(job, "items")[0 if self.knows_unchanged_source else 1:], [list(range(1, 51))])
         job.arrives("items", "other")
         job.no_complaints()
+
+    def change_while_stopped(self, **capture):
+        job = self.copy(f"CREATE TABLE early (id int, v text); {numbered('early', 3)} {ITEMS} {numbered('items', MANY_ROWS)}", **SLOW, **capture)
+        self.reads_on(job.start())
+        self.assertEqual(job.daemon.stop(), 0)
+        job.source("DELETE FROM early WHERE id = 1; DELETE FROM items WHERE id = 1")
+        del job.capture["snapshot_rows_per_second"]
+        return job
+
+    def test_a_read_of_a_changed_source_starts_over_and_a_finished_one_does_not(self):
+        job = self.change_while_stopped()
+        run_once(job)
+        self.assertEqual(job.differences("early", "items", "other"), "")
+        job.source("DELETE FROM early WHERE id = 2")
+        self.assertNotIn("reading the snapshot", run_once(job))
+
+    def test_a_read_without_truncate_events_says_that_it_mixes_snapshots(self):
+        job = self.change_while_stopped(truncate_events=False)
+        job.start().complains("snapshot.mixed", "snapshot of all tables")
 
     def test_all_tables_have_one_snapshot_until_one_is_requested_again(self):
         job = self.copy(f"{ITEMS} {numbered('items', 40)} CREATE TABLE later (id int, v text); {numbered('later', 2)}", **SLOW).start()
@@ -96,9 +118,11 @@ class OneTimeCases:
 
 
 class Copies(OneTimeCases, MirrorCase):
+    knows_unchanged_source = True
+
     @classmethod
     def setUpClass(cls):
-        cls.server = cls.enterClassContext(Postgres(wal_level="replica", shared_buffers="32MB"))
+        cls.server = cls.enterClassContext(Postgres(wal_level="replica", shared_buffers="32MB", autovacuum="off"))
 
     def copy(self, script, **capture):
         job = self.job(script, ["*.*"], source_server=self.server, snapshot_only=True, **capture)
@@ -132,7 +156,7 @@ class Copies(OneTimeCases, MirrorCase):
         self.assertEqual(job.source("SELECT FROM pg_replication_slots WHERE slot_type = 'logical' UNION ALL SELECT FROM pg_publication"), [])
         self.assertNotIn("reading the snapshot", run_once(job))
 
-    def test_unreadable_tables_fail_the_job_and_the_next_run_reads_only_them(self):
+    def test_unreadable_tables_fail_the_job_and_the_next_run_starts_over(self):
         job = self.copy(f"""{THREE_ITEMS} CREATE TABLE guarded (id int PRIMARY KEY); INSERT INTO guarded VALUES (1), (2);
             ALTER TABLE guarded ENABLE ROW LEVEL SECURITY; CREATE POLICY one ON guarded USING (id = 1);
             CREATE TABLE large (id int PRIMARY KEY, v text); INSERT INTO large VALUES (1, repeat('x', 20000000)), (2, 'small')""")
@@ -143,7 +167,7 @@ class Copies(OneTimeCases, MirrorCase):
         self.assertEqual((job.differences("items"), job.target.columns("guarded")), ("", {}))
         job.source(f"ALTER ROLE {job.user} BYPASSRLS; GRANT SELECT (id) ON private TO {job.user}")
         job.capture["large_events"] = "split"
-        self.assertEqual(run_once(job).count("reading the snapshot"), 3)
+        self.assertEqual(run_once(job).count("reading the snapshot"), 5)
         self.assertEqual(job.differences("guarded", "large", "private"), "")
 
     def test_a_standby_is_read_except_for_its_unlogged_tables(self):

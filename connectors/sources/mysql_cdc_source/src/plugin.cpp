@@ -2,6 +2,7 @@
 #include "cdc_source.hpp"
 
 #include <sluice/compare/codes.hpp>
+#include "connectors/lib/cdc/one_time_codes.hpp"
 #include "connectors/lib/debezium/codes.hpp"
 #include "connectors/lib/mysql/codes.hpp"
 
@@ -57,4 +58,4 @@ constexpr sluice::Code kMysqlCdcSourceCodes[] = {
 };
 
 SLUICE_PLUGIN("mysql_cdc_source", SLUICE_SDK_VERSION, sluice::mysql_cdc::CdcSource);
-SLUICE_CODES(kMysqlCdcSourceCodes, sluice::kMysqlCodes, sluice::kDebeziumCodes, sluice::kCompareCodes);
+SLUICE_CODES(kMysqlCdcSourceCodes, sluice::kMysqlCodes, sluice::kDebeziumCodes, sluice::kCompareCodes, sluice::cdc::kOneTimeCodes);

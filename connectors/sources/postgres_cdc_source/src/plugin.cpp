@@ -2,6 +2,7 @@
 #include "cdc_source.hpp"
 
 #include <sluice/compare/codes.hpp>
+#include "connectors/lib/cdc/one_time_codes.hpp"
 #include "connectors/lib/debezium/codes.hpp"
 #include "connectors/lib/postgres/codes.hpp"
 
@@ -68,4 +69,4 @@ constexpr sluice::Code kPostgresCdcSourceCodes[] = {
 };
 
 SLUICE_PLUGIN("postgres_cdc_source", SLUICE_SDK_VERSION, sluice::postgres::CdcSource);
-SLUICE_CODES(kPostgresCdcSourceCodes, sluice::kPostgresCodes, sluice::kDebeziumCodes, sluice::kCompareCodes);
+SLUICE_CODES(kPostgresCdcSourceCodes, sluice::kPostgresCodes, sluice::kDebeziumCodes, sluice::kCompareCodes, sluice::cdc::kOneTimeCodes);

@@ -17,6 +17,12 @@ namespace {
 constexpr std::string_view kLockTimeoutState = "55P03";
 // A query returns the rows that it would in psql.
 constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT";
+// The snapshot's text changes whenever a write transaction of the server ends. A standby does not list the open transactions, so its text
+// proves nothing while there are any. After a restart, the same transaction ids can stand for other rows.
+constexpr const char* kIdentifySnapshot = R"(
+    SELECT CASE WHEN pg_is_in_recovery() AND txid_snapshot_xmin(s) <> txid_snapshot_xmax(s) THEN ''
+      ELSE extract(epoch FROM pg_postmaster_start_time()) || ' ' || s END
+    FROM txid_current_snapshot() s)";
 
 // Connection failures, conflicts with a standby's recovery, a lack of resources, lock timeouts, cancellations and expired snapshots.
 bool needs_new_snapshot(const SqlError& error) {
@@ -134,6 +140,7 @@ ReadOnlyView::Listing ReadOnlyView::begin(const std::set<std::string>& ids) {
     for (const auto& table : readable) lock(TableSpan(&table, 1));
   }
   Listing listing = describe();
+  listing.snapshot = sql_.query(kIdentifySnapshot).text(0, 0);
   if (holds_unchecked_text(sql_)) sql_.query("SET LOCAL client_encoding = SQL_ASCII");
   return listing;
 }
