@@ -161,7 +161,10 @@ DrainWatch::Progress DrainWatch::measure() {
   const auto connectors = desired();
   for (const pipeline::ConnectorStatus& status : progress.statuses) {
     if (!status.enabled || status.type != config::ConnectorType::kSink) continue;
-    if (status.state != pipeline::State::kRunning || (progress.waiting_for.empty() && has_uncommitted_records(status, *connectors)))
+    // A copy waits for the retry of a held table, whose cause may be gone, such as a foreign key of a table that was copied later.
+    const bool may_retry = options_.observer != nullptr && std::ranges::any_of(status.tables, &plugin::TableStatus::is_held);
+    if (status.state != pipeline::State::kRunning || may_retry ||
+        (progress.waiting_for.empty() && has_uncommitted_records(status, *connectors)))
       note_work(status);
   }
   if (progress.waiting_for.empty()) progress.waiting_for = services_.check();
