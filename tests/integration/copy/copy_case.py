@@ -66,7 +66,8 @@ class CommandCase(unittest.TestCase):
 class CopyCase(CommandCase):
     @classmethod
     def setUpClass(cls):
-        cls.postgres = cls.enterClassContext(Postgres())
+        # An automatic ANALYZE is a write transaction, which makes an interrupted copy start over.
+        cls.postgres = cls.enterClassContext(Postgres(autovacuum="off"))
 
     def setUp(self):
         self.server_variables = self.postgres.env

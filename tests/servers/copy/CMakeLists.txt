@@ -5,7 +5,7 @@ sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Copy.formats formats_test.py PYTHON ${CMAKE_SOURCE_DIR}/tests/servers/parquet/python.sh)
-foreach(name IN ITEMS cuts hosted)
+foreach(name IN ITEMS cuts hosted snapshots)
   sluice_python_test(Copy.${name} ${name}_test.py PYTHON /usr/bin/python3
     WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 endforeach()

@@ -98,6 +98,17 @@ class Destination:
         self.sql(f"CREATE TABLE orders (id int PRIMARY KEY, zip text); INSERT INTO orders SELECT generate_series(0, {MANY - 1}), 'x'")
         self.check_kill(SHOP)
 
+    def test_a_killed_copy_of_a_changed_database_starts_over(self):
+        self.sql(f"{table('early')} {table('orders')} INSERT INTO orders SELECT generate_series(3, {MANY}), 'x'")
+        command = [SHOP, self.url(), "--source-option", "snapshot_rows_per_second=50"]
+        process = self.start(*command)
+        self.await_rows(process, "early", ROWS)
+        process.kill()
+        self.finish(process, -signal.SIGKILL)
+        self.sql("DELETE FROM early WHERE id = 2; DELETE FROM orders WHERE id > 1")
+        summary = self.copy(*command)
+        self.assertEqual((summary["started_over"], summary["rows"], self.rows("early"), self.rows("orders")), (True, 2, ROWS[:1], ROWS[:1]))
+
     def test_following_a_file(self):
         for text, rows in (("", ROWS), ("3,x\n", [*ROWS, (3, "x")])):
             process = self.start("orders.csv", self.url(), "--follow")

@@ -331,7 +331,7 @@ class Copies(Shop, CommandCase):
             self.assertIn("already have rows", self.refusal(self.url, self.url_of(target)))
             self.assertEqual(list(self.copy(self.url, self.url_of(target), "--replace", "--table", "many")["tables"]), ["many"])
             self.assert_equal([target])
-        self.copy(self.url, "many.jsonl", "--table", "many")
+        self.assertIs(self.copy(self.url, "many.jsonl", "--table", "many")["one_snapshot"], False)
         self.assertEqual(json.loads((self.root / "many.jsonl").read_text().splitlines()[-1]), {"_id": "999", "doc": {"_id": 999, "of": "many"}})
         self.assertIn("need a replica set", self.refusal(self.url, "copy.db", "--follow"))
 

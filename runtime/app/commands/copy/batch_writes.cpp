@@ -13,6 +13,7 @@
 #include "runtime/app/commands/copy/copy_move.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
+#include "runtime/app/commands/copy/source_snapshot.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 
@@ -100,6 +101,9 @@ class BatchWrites final : public Publication {
     // NOLINTNEXTLINE(concurrency-mt-unsafe): the daemon has not started
     setenv("SLUICE_KEEP_EXISTING_ROWS", job_.lacks_keep_rows_setting() && !attempt_.replaces ? "1" : "0", /*replace=*/1);
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
+    const bool may_start_over = state_.resumes && job_.source.is_sql() && !job_.options.follow;
+    if (may_start_over && job_.destination.is_database() && !job_.logs_changes() && !attempt_.replaces)
+      watch.check_first([this](const store::Store& store) { return check_no_added_rows(job_, endpoints_, store); });
     move_.accompany(watch);
   }
 
@@ -228,7 +232,7 @@ class BatchWrites final : public Publication {
     SLUICE_CHECK(state_.check_input_unchanged("Copy it again with --replace."));
     const std::string& key_field = job_.sink.declaration.url.key_field;
     const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends;
-    if (!state_.resumes && !may_merge_rows && !move_.has_schema()) return {};
+    if (!state_.resumes && !outcome.has_started_over && !may_merge_rows && !move_.has_schema()) return {};
     if (!job_.destination.is_database()) {
       SLUICE_TRY(const bool is_checked, endpoints_.check_files(outcome.rows));
       if (!is_checked) state_.warnings.emplace_back("the files were not checked, so any that were deleted during the copy are missing");

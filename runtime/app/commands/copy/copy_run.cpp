@@ -12,6 +12,7 @@
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
+#include "runtime/app/commands/copy/source_snapshot.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/staged_table.hpp"
 #include "runtime/app/commands/copy/table_loads.hpp"
@@ -31,6 +32,7 @@ Result<CopyAttempt> CopyRun::new_attempt(const std::optional<CopyAttempt>& earli
                      .input = std::move(input),
                      .replaces = job.options.replace,
                      .appends = job.options.append,
+                     .starts_over = true,
                      .edition = job.request.edition,
                      .options = plan_options(job.options)};
 }
@@ -142,6 +144,8 @@ ExitCode CopyRun::publish(CopyOutcome outcome) {
   const Console& console = state_.console;
   std::vector<std::string>& warnings = state_.warnings;
   const std::vector<std::string> of_job = outcome.warnings;
+  const SnapshotReport snapshot = report_snapshot(state_.job, state_.attempt, outcome);
+  if (!snapshot.warning.empty()) warnings.push_back(snapshot.warning);
   const Result<CopySummary> summary = publication_->publish(std::move(outcome));
   if (summary) warnings.insert(warnings.begin(), of_job.begin(), of_job.end());
   for (const std::string& warning : console.json() ? std::vector<std::string>() : warnings) console.warn("warning: " + warning);
@@ -156,7 +160,8 @@ ExitCode CopyRun::publish(CopyOutcome outcome) {
                       {"warnings", json::value_from(warnings)}};
   if (!state_.attempt.plan.is_null()) result["plan"] = state_.attempt.plan;
   result.insert(summary->details.begin(), summary->details.end());
-  print_copy_result(console, state_.job, result, summary->text);
+  result.insert(snapshot.json.begin(), snapshot.json.end());
+  print_copy_result(console, state_.job, result, summary->text + snapshot.text);
   std::fflush(stdout);
   const Result<void> released = publication_->release();
   state_.work.remove_if_unused();

@@ -60,25 +60,31 @@ void add_misfit_warnings(const ConnectorStatus& status, std::vector<std::string>
   }
 }
 
+// The notices of a one-time read; see connectors/lib/cdc/one_time_codes.hpp.
+constexpr std::string_view kCopyRestartedCode = "snapshot.restarted";
+constexpr std::string_view kCopyMixedCode = "snapshot.mixed";
+
 // These can be mere notices, because a daemon expects its input to change.
 constexpr auto kFatalCopyNotices =
-    std::to_array<std::string_view>({"file.compressed", "file.no_match", "s3.no_objects", "s3.object_changed"});
+    std::to_array<std::string_view>({"file.compressed", "file.no_match", "s3.no_objects", "s3.object_changed", kCopyMixedCode});
 
 struct CopyProblem {
   std::string_view side;
   std::string code;
   std::string text;
   std::string hint;
+  bool is_left_behind = false;  // the destination has rows of a table that has vanished during a one-time read
 };
 
 std::string_view copy_side_of(const ConnectorStatus& status) {
   return status.key == "source" ? "source" : "destination";
 }
 
-bool fails_copy(const plugin::Condition& condition, bool follows) {
+bool fails_copy(const plugin::Condition& condition, const CopyJob& job) {
+  if (condition.code == kCopyRestartedCode) return job.logs_changes();
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
-  if (follows || is_misfit_condition(condition)) return false;
+  if (job.options.follow || is_misfit_condition(condition)) return false;
   if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
@@ -93,8 +99,20 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
   return retries && status.last_error ? &*status.last_error : nullptr;
 }
 
+// The advice for a one-time read that cannot give the destination a single snapshot. Empty for any other problem.
+std::string snapshot_hint(const CopyProblem& problem, const CopyJob& job) {
+  if (problem.code == "snapshot.interrupted" && !job.logs_changes()) {
+    return fmt::format("Fix the cause, and run the same command again.{}",
+                       job.destination.is_database() ? " With --follow --replace, a copy continues after a failure instead." : "");
+  }
+  std::string again = job.can_replace() ? "Copy it again with --fresh --replace." : "Delete the copied rows, then pass --fresh.";
+  if (problem.code.starts_with("snapshot.") || (job.reads_sqlite && advises_command(problem.hint, "sluice state"))) return again;
+  return problem.is_left_behind ? "Remove that table from the destination. " + again : "";
+}
+
 // Replaces advice about a daemon's settings and commands with this command's.
 std::string copy_hint(const CopyProblem& problem, const CopyJob& job, const CopyEndpoints& endpoints) {
+  if (std::string hint = snapshot_hint(problem, job); !hint.empty()) return hint;
   // If the destination is not a database, --format describes the output.
   const bool takes_format = job.destination.is_database();
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
@@ -124,7 +142,8 @@ void add_copy_problems(const ConnectorStatus& status, const CopyJob& job, bool h
     problems.push_back({side, "", "the connector has failed", ""});
   }
   for (const plugin::Condition& condition : status.conditions) {
-    if (fails_copy(condition, job.options.follow)) problems.push_back({side, condition.code, condition.text, condition.hint});
+    const bool is_left_behind = condition.code.ends_with(".snapshot") && condition.severity == plugin::Severity::kWarning;
+    if (fails_copy(condition, job)) problems.push_back({side, condition.code, condition.text, condition.hint, is_left_behind});
   }
   for (const plugin::TableStatus& table : status.tables) {
     const auto is_reported = [&](const CopyProblem& problem) { return !table.text.empty() && problem.text.contains(table.text); };
@@ -161,6 +180,8 @@ void CopyWatch::run(const CopyEndpoints& endpoints, bool shows_log) {
 Result<void> CopyWatch::start(pipeline::Supervisor& supervisor, const store::Store& store) {
   supervisor_ = &supervisor;
   store_ = &store;
+  if (check_) SLUICE_CHECK(check_(store));
+  check_ = nullptr;
   if (job_.follows_database()) catch_up_.emplace(supervisor, store, sink_);
   return held_sink_.empty() ? Result<void>() : store.connectors.set_paused(held_sink_, true);
 }
@@ -214,8 +235,10 @@ void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
   for (const ConnectorStatus& status : statuses) {
     for (const pipeline::PartitionStatus& partition : status.partitions) delivered += partition.accounting.delivered;
     if (status.type != config::ConnectorType::kSource) continue;
+    note_start_over(status);
+    // A table can have fewer rows after a one-time read has started over.
     for (const plugin::TableStatus& table : status.tables)
-      outcome_.tables[table.name] = std::max(outcome_.tables[table.name], table.rows_done);
+      outcome_.tables[table.name] = std::max(job_.options.follow ? outcome_.tables[table.name] : 0, table.rows_done);
   }
   if (delivered > outcome_.delivered) failing_since_.clear();
   outcome_.delivered = std::max(outcome_.delivered, delivered);
@@ -224,6 +247,16 @@ void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
   outcome_.rows = counts_tables ? 0 : outcome_.delivered;
   for (const auto& [name, rows] : outcome_.tables) outcome_.rows += counts_tables ? rows : 0;
   latest_.assign(statuses.begin(), statuses.end());
+}
+
+void CopyWatch::note_start_over(const ConnectorStatus& source) {
+  if (outcome_.has_started_over || std::ranges::count(source.conditions, kCopyRestartedCode, &plugin::Condition::code) == 0) return;
+  outcome_.has_started_over = true;
+  meter_ = {};
+  if (console_.json() || job_.logs_changes()) return;
+  const std::lock_guard lock(mutex_);
+  line_.clear();
+  console_.warn("The read of the source was interrupted. The copy has started over, so that all tables show one moment.");
 }
 
 // The job itself reports an outage or a held table. A --finish does not wait for them, because the application is stopped.
@@ -264,7 +297,7 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
   const Steady::time_point now = Steady::now();
   count(statuses);
   show_progress(statuses, now);
-  if (fails_for_guessed_header()) return false;
+  if (fails_for_guessed_header() || (outcome_.has_started_over && job_.logs_changes())) return false;
   const auto source = std::ranges::find(statuses, config::ConnectorType::kSource, &ConnectorStatus::type);
   if (!held_sink_.empty() && source != statuses.end() && !release_sink_if_ready(*source)) return false;
   if (!tend_companion(statuses)) return false;
@@ -307,10 +340,11 @@ void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady:
   if (job_.follows_database()) line += fmt::format(", lag {:.1f}s", static_cast<double>(lag_ms) / 1000);
   if (waiting == 0 && note.empty() && job_.options.follow) note = "; following";
   const char* const unit = job_.follows_database() ? "record" : "row";
-  if (note.empty() && (!job_.options.follow || outcome_.delivered < total))
-    line.insert(0, meter_.sample(outcome_.delivered, total, unit, now));
+  // The delivered records include those of an abandoned snapshot.
+  const std::uint64_t copied = outcome_.has_started_over ? outcome_.rows - std::min(waiting, outcome_.rows) : outcome_.delivered;
+  if (note.empty() && (!job_.options.follow || copied < total)) line.insert(0, meter_.sample(copied, total, unit, now));
   const std::lock_guard lock(mutex_);
-  line = fmt::format("{} copied{}{}", counted_noun(outcome_.delivered, unit), line, note);
+  line = fmt::format("{} copied{}{}", counted_noun(copied, unit), line, note);
   logs_lag ? console_.warn(printable(line)) : line_.show(line);
   lag_shown_at_ = now;
 }
@@ -358,6 +392,7 @@ void CopyWatch::after_stop() {
 }
 
 ExitCode CopyWatch::finish(ExitCode code) {
+  if (check_) return code;  // the daemon has reported why it did not start
   const bool was_signalled = !outcome_.has_ended && !has_timed_out_;
   if (was_signalled && job_.options.follow && !job_.options.finish && !outcome_.failure && !latest_.empty()) {
     outcome_.failure = find_failure(latest_);

@@ -26,9 +26,10 @@ class CopyEndpoints;
 
 struct CopyOutcome {
   std::optional<Error> failure{};
-  bool has_ended = false;      // by itself, and not by a signal or an outage
-  bool has_bad_input = false;  // a file is malformed
-  bool is_caught_up = false;   // the destination has all changes of a followed database from before the signal
+  bool has_ended = false;         // by itself, and not by a signal or an outage
+  bool has_bad_input = false;     // a file is malformed
+  bool is_caught_up = false;      // the destination has all changes of a followed database from before the signal
+  bool has_started_over = false;  // the source has lost its snapshot and read the tables again, in any run of this attempt
   std::uint64_t delivered = 0;
   std::uint64_t rows = 0;
   std::map<std::string, std::uint64_t> tables{};  // the rows read from each table of a database
@@ -40,6 +41,7 @@ class CopyWatch final : public JobObserver {
  public:
   using Finish = std::function<ExitCode(CopyOutcome)>;
   using Complete = std::function<Result<void>(pipeline::Supervisor&, const store::Store&, const CopyOutcome&)>;
+  using Check = std::function<Result<void>(const store::Store&)>;
   using Companion = std::function<Result<void>(const Remote& job, const std::stop_token& stop)>;
 
   // The references outlive the watch.
@@ -48,6 +50,8 @@ class CopyWatch final : public JobObserver {
   // Keeps the sink paused until the source has read all its input, or as much as the log may hold. Then calls `prepare`, and resumes
   // the sink. If the source fails before that, `prepare` is never called.
   void hold_sink(std::string key, std::function<Result<void>()> prepare);
+  // Calls `check` before the connectors start. Its error ends the command.
+  void check_first(Check check) { check_ = std::move(check); }
   // Gives the progress line its total.
   void expect_rows(std::uint64_t rows) { expected_rows_ = rows; }
   // Calls `complete` once everything has arrived, while the connectors still run. Its error fails the copy.
@@ -82,6 +86,7 @@ class CopyWatch final : public JobObserver {
   [[nodiscard]] Result<void> run_companion(const std::stop_token& stop);
   void show_new_problems(std::span<const pipeline::ConnectorStatus> statuses);
   void count(std::span<const pipeline::ConnectorStatus> statuses);
+  void note_start_over(const pipeline::ConnectorStatus& source);
   void show_progress(std::span<const pipeline::ConnectorStatus> statuses, Steady::time_point now);
   [[nodiscard]] std::optional<Error> find_failure(std::span<const pipeline::ConnectorStatus> statuses) const;
 
@@ -90,6 +95,7 @@ class CopyWatch final : public JobObserver {
   const config::ConnectorConfig& sink_;
   const CopyEndpoints* endpoints_ = nullptr;
   Finish finish_;
+  Check check_;  // until it has passed
   Complete complete_;
   ProgressLine line_;
   ProgressMeter meter_;

@@ -90,6 +90,7 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .replaces = value_field(stored, "replaces") == true,
                      .appends = value_field(stored, "appends") == true,
                      .is_loop = value_field(stored, "is_loop") == true,
+                     .starts_over = value_field(stored, "starts_over") == true,
                      .edition = static_cast<std::int64_t>(number_or_zero(stored, "edition")),
                      .options = options.is_string() ? std::string(options.get_string()) : "",
                      .plan = value_field(stored, "plan"),
@@ -98,10 +99,19 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
 }
 
 Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
-  const boost::json::object stored{{"run", attempt.run},         {"slot", attempt.slot},         {"began", attempt.began},
-                                   {"input", attempt.input},     {"replaces", attempt.replaces}, {"appends", attempt.appends},
-                                   {"options", attempt.options}, {"plan", attempt.plan},         {"load", attempt.load},
-                                   {"move", attempt.move},       {"edition", attempt.edition},   {"is_loop", attempt.is_loop}};
+  const boost::json::object stored{{"run", attempt.run},
+                                   {"slot", attempt.slot},
+                                   {"began", attempt.began},
+                                   {"input", attempt.input},
+                                   {"replaces", attempt.replaces},
+                                   {"appends", attempt.appends},
+                                   {"options", attempt.options},
+                                   {"plan", attempt.plan},
+                                   {"load", attempt.load},
+                                   {"move", attempt.move},
+                                   {"edition", attempt.edition},
+                                   {"is_loop", attempt.is_loop},
+                                   {"starts_over", attempt.starts_over}};
   return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);
 }
 
