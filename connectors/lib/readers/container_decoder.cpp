@@ -187,7 +187,7 @@ class ContainerDecoder final : public Decoder {
   }
 
   [[nodiscard]] bool fits(const Joined& parts, const ContainerLine& line) const {
-    return parts.empty() || (parts.docker == line.docker && parts.size() + line.body.size() <= options_.lines.max_line_bytes);
+    return parts.empty() || (parts.docker == line.docker && parts.size() + line.body.size() <= joined_bytes_max(options_));
   }
 
   // For a line that is not joined to `parts`: the limit that prevents it, or "" if the line is no part of that message.
@@ -256,7 +256,7 @@ class ContainerDecoder final : public Decoder {
       while (text.ends_with('\n') || text.ends_with('\r')) text.remove_suffix(1);
     }
     if (!options_.multiline.continues(text)) return false;
-    const bool is_full = group.size() + message.body.size() >= options_.lines.max_line_bytes;
+    const bool is_full = group.size() + message.body.size() >= joined_bytes_max(options_);
     limit = is_full ? size_limit_name(options_) : options_.multiline.exceeded_limit(group.messages);
     return limit.empty();
   }

@@ -1,9 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/readers/limit_report.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 namespace sluice::readers {
+
+std::size_t joined_bytes_max(const Options& options) {
+  constexpr std::size_t kRecordPayloadBytesMax = (8U << 20) - (64U << 10);
+  return std::min<std::size_t>(options.lines.max_line_bytes, kRecordPayloadBytesMax);
+}
 
 std::string_view size_limit_name(const Options& options) {
   return options.has_line_setting ? "`max_line_bytes`" : "the size limit";

@@ -10,7 +10,10 @@
 
 namespace sluice::readers {
 
-// The value of Record::split_by for a record that has reached `lines.max_line_bytes`.
+// The most bytes of lines that are joined into one record. It leaves space for the key and the headers, because a longer group can continue
+// in the next record.
+[[nodiscard]] std::size_t joined_bytes_max(const Options& options);
+// The value of Record::split_by for a record that has reached that limit.
 [[nodiscard]] std::string_view size_limit_name(const Options& options);
 
 // The warning PREFIX.record_split about a record that has Record::split_by. `input` is its path or key.

@@ -58,7 +58,7 @@ class LinesDecoder final : public Decoder {
 
   // The limit that keeps the line out of its group, or "".
   [[nodiscard]] std::string_view exceeded_limit(const DecodedLine& line) const {
-    if (group_.size() + line.text.size() >= options_.lines.max_line_bytes) return size_limit_name(options_);
+    if (group_.size() + line.text.size() >= joined_bytes_max(options_)) return size_limit_name(options_);
     if (joins_quotes_) return lines_ < kQuotedLinesMax ? "" : "the limit of 1000 lines in a quoted cell";
     return options_.multiline.exceeded_limit(lines_);
   }

@@ -96,6 +96,14 @@ class LongLines(unittest.TestCase):
         quoted = self.job("cell.csv", 'id,text\n1,"' + "a\n" * 1000 + '"\n', edition=1)
         self.assertRegex(self.drain(quoted, 1), "file.record_split: .* in a quoted cell")
 
+    def test_a_group_above_the_record_limit_is_split_and_loses_nothing(self):
+        lines = ["Error", *[" " + "y" * 99] * 90_000]
+        for form, content in ("lines", "\n".join(lines) + "\n"), ("container", container_log(*lines)):
+            with self.subTest(form):
+                daemon = self.job("in.log", content, format=form, multiline=TRACE | {"max_lines": 100_000, "timeout": "1m"})
+                self.assertIn("2 read, 2 delivered, 0 dead letters", self.drain(daemon, 1))
+                self.assertEqual(daemon.read("out").count("y" * 99), 90_000)
+
     def test_a_split_container_message_is_not_blamed_on_its_writer(self):
         self.assertNotIn("file.partial_line", self.drain(self.job("in.log", container_log("y" * 40_000), max_line_bytes="20KiB"), 1))
 
