@@ -150,7 +150,8 @@ bool continues_word(char c) {
 // Whether `before` ends like `password=`, `"token": "` or `Bearer `.
 bool ends_with_credential_name(std::string_view before) {
   constexpr std::size_t kContextBytes = 32;
-  constexpr std::array<std::string_view, 9> kNames{"auth", "basic", "bearer", "key", "pass", "passphrase", "passwd", "pin", "pwd"};
+  constexpr std::array<std::string_view, 11> kNames{"auth", "basic",      "bearer", "code", "key", "otp",
+                                                    "pass", "passphrase", "passwd", "pin",  "pwd"};
   before.remove_prefix(before.size() - std::min(before.size(), kContextBytes));
   before = before.substr(0, before.find_last_not_of(" =:\"'`") + 1);
   std::string name;
