@@ -58,4 +58,11 @@ bool is_in_mirror_mode(std::string_view plugin_config, std::string_view schema) 
   return mode.is_null() || (chosen.empty() ? text_of(mode, "default") : chosen) == "cdc";
 }
 
+bool replaces_rows(std::string_view plugin_config, bool lists_tables) {
+  const json::value settings = parse_or_null(plugin_config);
+  const std::string mode = text_of(settings, "mode");
+  const bool is_export = !text_of(settings, "export").empty() || !text_of(settings, "export_key").empty();
+  return field_of(settings, "apply_truncates") != false && (lists_tables || mode == "cdc" || mode == "snapshot" || is_export);
+}
+
 }  // namespace sluice::changes

@@ -15,5 +15,7 @@ namespace sluice::changes {
 [[nodiscard]] bool marks_snapshots(std::string_view plugin_config);
 // False if the sink's schema has a `mode`, and another one than the mirror's is chosen.
 [[nodiscard]] bool is_in_mirror_mode(std::string_view plugin_config, std::string_view schema);
+// The sink replaces a table's rows when a snapshot begins. `lists_tables` identifies a mirror whose settings do not show it.
+[[nodiscard]] bool replaces_rows(std::string_view plugin_config, bool lists_tables);
 
 }  // namespace sluice::changes

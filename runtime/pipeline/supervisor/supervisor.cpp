@@ -15,6 +15,7 @@
 #include "core/base/assert.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
+#include "runtime/changes/settings.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/dead_letters/source_retry.hpp"
@@ -293,8 +294,33 @@ ConnectorStatus Supervisor::Impl::snapshot(const Crew& crew) const {
     const auto source = find(key);
     return source ? source->snapshot().tables : std::vector<plugin::TableStatus>();
   });
+  for (plugin::Condition& condition : status.conditions) {
+    if (condition.code == "snapshot.restarted") warn_of_repeated_rows(crew.config(), condition);
+  }
   if (options.amend_status) options.amend_status(status);
   return status;
+}
+
+void Supervisor::Impl::warn_of_repeated_rows(const config::ConnectorConfig& source, plugin::Condition& notice) const {
+  const auto is_fed = [&](const config::StreamConfig& stream) { return stream.name.stream == source.streams.front().name.stream; };
+  std::map<std::string, std::string> settings;  // by sink
+  {
+    const std::lock_guard lock(mutex);
+    for (const auto& [key, connector] : defined) {
+      const config::ConnectorConfig& sink = connector.config;
+      if (sink.type == config::ConnectorType::kSink && sink.enabled && std::ranges::any_of(sink.streams, is_fed))
+        settings[key] = sink.plugin_config_json;
+    }
+  }
+  std::string sinks;
+  for (const auto& [key, plugin_config] : settings) {
+    const auto crew = find(key);
+    if (!changes::replaces_rows(plugin_config, crew && !crew->snapshot().tables.empty())) sinks += (sinks.empty() ? "" : ", ") + key;
+  }
+  if (sinks.empty()) return;
+  notice.severity = plugin::Severity::kWarning;
+  notice.text = fmt::format("the read lost its snapshot and started over, so repeated or outdated rows remain in the output of {}", sinks);
+  notice.hint = "Empty that destination, and run the job with --fresh. With `truncate_events = false`, an interrupted read continues.";
 }
 
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {

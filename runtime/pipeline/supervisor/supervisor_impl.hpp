@@ -48,6 +48,8 @@ struct Supervisor::Impl {
   [[nodiscard]] Instant now() const { return options.clock->monotonic(); }
   [[nodiscard]] Result<Crew> find(const std::string& key) const;
   [[nodiscard]] ConnectorStatus snapshot(const Crew& crew) const;
+  // Turns a source's notice that its read has started over into a warning, if a sink of its stream keeps the earlier rows.
+  void warn_of_repeated_rows(const config::ConnectorConfig& source, plugin::Condition& notice) const;
   // What it shows, and what waits for it in the log.
   [[nodiscard]] ConnectorStatus look_at(const Crew& crew) const;
   template <typename Look>

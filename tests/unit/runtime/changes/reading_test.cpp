@@ -45,6 +45,15 @@ TEST(ChangeSettings, SomeSourcesMarkNoSnapshots) {
     EXPECT_FALSE(marks_snapshots(settings)) << settings;
 }
 
+TEST(ChangeSettings, OnlySomeSinksReplaceRows) {
+  for (const char* settings : {R"({"mode":"cdc"})", R"({"mode":"snapshot"})", R"({"export":"csv"})", R"({"export_key":"a.csv"})"})
+    EXPECT_TRUE(replaces_rows(settings, false)) << settings;
+  for (const char* settings : {"{}", R"({"mode":"upsert"})", R"({"mode":"append","export_key":""})"})
+    EXPECT_FALSE(replaces_rows(settings, false)) << settings;
+  EXPECT_TRUE(replaces_rows("{}", true));
+  EXPECT_FALSE(replaces_rows(R"({"mode":"cdc","apply_truncates":false})", true));
+}
+
 TEST(ChangeSettings, ASinkWithModesMirrorsOnlyInOne) {
   const char* const schema = R"({"properties":{"mode":{"default":"insert"}}})";
   EXPECT_TRUE(is_in_mirror_mode(R"({"mode":"cdc"})", schema));
