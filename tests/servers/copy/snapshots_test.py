@@ -10,7 +10,9 @@ import json
 import math
 import os
 import random
+import signal
 import sqlite3
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -18,7 +20,7 @@ from tests.integration.copy.copy_case import CommandCase
 from tests.integration.copy.schemes_test import PLUGINS, URL
 from tests.servers.copy.pair_case import SQL_ERRORS, Mysql, Postgres
 from tests.support import postgres_server
-from tests.support.command_line import main
+from tests.support.command_line import PROGRAM, main
 from tests.support.faulty_proxy import FaultyProxy
 from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
@@ -305,6 +307,30 @@ class OtherDestinations(Bank):
         self.assertEqual(sum(json.loads(line)["op"] == "r" for line in (self.root / "changes").read_text().splitlines()), rows)
 
 
+class Jobs(Bank):
+    def run_job(self, *options):
+        process = subprocess.Popen([PROGRAM, "run", "bank.toml", "--until-drained", "--strict", *options], cwd=self.root, env=self.env,
+                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
+        self.enterContext(process)
+        self.addCleanup(process.kill)
+        return process
+
+    def test_only_the_sink_that_appends_is_warned_of(self):
+        self.write("bank.toml", f"""edition = 3
+            daemon.http.address = "127.0.0.1:0"
+            source = {{ plugin = "postgres_cdc_source", url = "{self.url}", snapshot_only = true, jobs = 1, snapshot_rows_per_second = 20000 }}
+            sinks.mirror = {{ plugin = "postgres_sink", url = "{self.target.url}" }}
+            sinks.lines = {{ plugin = "file_sink", path = "bank.jsonl" }}""")
+        process = self.stall(self.run_job)
+        self.transfer()
+        self.assertRegex(self.finish(self.cut(process), 1)[1], r"snapshot.restarted: .* output of bank_lines\W")
+        self.assertEqual(self.target.sql("SELECT (SELECT sum(balance) FROM checking) + (SELECT sum(balance) FROM savings)"), str(TOTAL))
+        for file in self.root.glob("bank.jsonl*"):
+            file.unlink()
+        self.finish(self.run_job("--fresh"))
+        self.assertEqual((self.root / "bank.jsonl").read_text().count("x" * NOTE_BYTES), NOTES)
+
+
 class QuietPostgres(Postgres):
     """Nothing but the test writes to its server."""
 
@@ -325,6 +351,13 @@ class UnchangedSource(Bank):
         result = self.result(self.start_copy())
         self.assert_one_moment(result)
         self.assertEqual((result["resumed"], result["started_over"], self.target.sql("SELECT xmin, ctid FROM checking")), (True, False, written))
+
+    def test_a_crashed_backend_has_emptied_the_unlogged_tables(self):
+        self.source.sql("ALTER TABLE notes SET UNLOGGED")
+        self.cut(self.stall_after_checking(), kills=True)
+        os.kill(int(self.source.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'")), signal.SIGKILL)
+        wait_for(lambda: self.source.sql("SELECT count(*) FROM notes") == "0", "the recovery", 240, tolerate=SQL_ERRORS)
+        self.assert_one_moment(self.result(self.start_copy()))
 
 
 if __name__ == "__main__":

@@ -18,10 +18,11 @@ constexpr std::string_view kLockTimeoutState = "55P03";
 // A query returns the rows that it would in psql.
 constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT";
 // The snapshot's text changes whenever a write transaction of the server ends. A standby does not list the open transactions, so its text
-// proves nothing while there are any. After a restart, the same transaction ids can stand for other rows.
+// proves nothing while there are any. After a restart, the same transaction ids can stand for other rows. The crash of a
+// backend empties the unlogged tables and keeps the start time, but it resets the statistics.
 constexpr const char* kIdentifySnapshot = R"(
     SELECT CASE WHEN pg_is_in_recovery() AND txid_snapshot_xmin(s) <> txid_snapshot_xmax(s) THEN ''
-      ELSE extract(epoch FROM pg_postmaster_start_time()) || ' ' || s END
+      ELSE concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), extract(epoch FROM pg_stat_get_bgwriter_stat_reset_time()), s) END
     FROM txid_current_snapshot() s)";
 
 // Connection failures, conflicts with a standby's recovery, a lack of resources, lock timeouts, cancellations and expired snapshots.
