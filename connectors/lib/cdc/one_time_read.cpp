@@ -130,6 +130,7 @@ bool OneTimeRead::adopt_snapshot() {
   if (!is_same && !gives_up_) {
     job.snapshot = listing_.snapshot;
     job.is_mixed = state_.has_partial_read() || std::ranges::any_of(job.tables, [](const auto& entry) { return entry.second.done; });
+    job.has_continued = job.is_mixed && (job.has_continued || state_.has_partial_read());
   }
   state_.set(std::move(job));
   outbox_.checkpoint(state_);
@@ -428,11 +429,11 @@ void OneTimeRead::add_snapshot_conditions(StatusBoard::Conditions& conditions) c
         Severity::kInfo);
   }
   if (!state_.job->is_mixed || !database_.has_snapshots) return;
-  // With truncate events, the later tables were added or requested after a read had finished.
+  // A table that was added or requested after a finished read is no fault.
   add_condition(conditions, "",
                 {kSnapshotMixed, "the tables were read in more than one snapshot, so they may show different moments",
                  "To get one moment, request a snapshot of all tables."},
-                can_start_over() ? Severity::kInfo : Severity::kWarning);
+                state_.job->has_continued ? Severity::kWarning : Severity::kInfo);
 }
 
 void OneTimeRead::show_status() {

@@ -26,6 +26,7 @@ void OneTimeState::set(Job changed) {
                   changed.version, changed.signature);
   changed.encoded += fmt::format(R"(,"snapshot":{},"restarts":{},"failures":{},"finished":{},"mixed":{})", json_quote(changed.snapshot),
                                  changed.restarts, changed.failures, changed.is_finished, changed.is_mixed);
+  if (changed.has_continued) changed.encoded += R"(,"continued":true)";
   job = std::make_shared<const Job>(std::move(changed));
 }
 
@@ -81,7 +82,7 @@ std::optional<OneTimeState> OneTimeState::decode(std::string_view text) {
              .snapshot = std::string(root["snapshot"].text()),
              .restarts = number(root["restarts"]),
              .failures = number(root["failures"]),
-             .is_finished = root["finished"].as_bool().value_or(false)};
+             .has_continued = root["continued"].exists()};
   // Releases up to 0.5 continued in a new snapshot, which shows only if that happened in the last table.
   stored.is_mixed = root["mixed"].as_bool().value_or(!stored.current.empty() && stored.version != stored.commit);
   for (const JsonValue table : root["tables"]) {
@@ -91,6 +92,9 @@ std::optional<OneTimeState> OneTimeState::decode(std::string_view text) {
                                                       .reload = table["reload"].exists(),
                                                       .is_settled = table["settled"].exists()};
   }
+  // Those releases did not store the end of a read. Starting a finished one over would replace tables that may be in use by now.
+  const auto is_done = [](const auto& entry) { return entry.second.done; };
+  stored.is_finished = root["finished"].as_bool().value_or(std::ranges::all_of(stored.tables, is_done));
   OneTimeState state{.rows = static_cast<std::uint64_t>(number(root["rows"])), .at_rest = root["at_rest"].as_bool().value_or(false)};
   state.set(std::move(stored));
   if (auto key = decode_key(root["cursor"]); key && !key->empty())

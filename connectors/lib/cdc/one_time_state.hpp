@@ -36,6 +36,7 @@ struct OneTimeState {
     std::int64_t failures = 0;                 // the snapshots in a row that an error has ended
     bool is_finished = false;                  // the last read has sent every table
     bool is_mixed = false;                     // the tables come from snapshots that may differ
+    bool has_continued = false;                // an interruption has caused that
     std::string encoded = {};                  // set by OneTimeState::set
   };
 

@@ -106,6 +106,23 @@ class OneTimeCases:
         job = self.change_while_stopped(truncate_events=False)
         job.start().complains("snapshot.mixed", "snapshot of all tables")
 
+    def test_a_table_that_follows_a_finished_read_without_truncate_events_is_no_fault(self):
+        job = self.copy(THREE_ITEMS, truncate_events=False)
+        run_once(job)
+        job.source("INSERT INTO items VALUES (4, 'd')")
+        job.start().snapshot_by_command("items")
+        job.daemon.wait_for_log("tables to read in a new snapshot: 1")
+        self.is_done(job, "items")
+        self.assertEqual(job.daemon.stop(), 0)
+        run_once(job)
+
+    def test_a_sink_that_keeps_the_rows_of_a_lost_snapshot_gets_a_warning(self):
+        job = self.change_while_stopped()
+        job.sink["apply_truncates"] = False
+        job.daemon.deploy_all(job.files())
+        self.assertRegex(job.daemon.cli("run", "--until-drained", "--strict", code=1), f"snapshot.restarted.*output of {job.sink_key}")
+        self.assertNotEqual(job.differences("items"), "")
+
     def test_all_tables_have_one_snapshot_until_one_is_requested_again(self):
         job = self.copy(f"{ITEMS} {numbered('items', 40)} CREATE TABLE later (id int, v text); {numbered('later', 2)}", **SLOW).start()
         job.wait(lambda: self.progress(job, "items"), "the first rows")
@@ -169,6 +186,22 @@ class Copies(OneTimeCases, MirrorCase):
         job.capture["large_events"] = "split"
         self.assertEqual(run_once(job).count("reading the snapshot"), 5)
         self.assertEqual(job.differences("guarded", "large", "private"), "")
+
+    def test_a_finished_read_of_release_0_5_reads_only_a_new_table(self):
+        job = self.copy(THREE_ITEMS).start()
+        self.is_done(job, "items", "other")
+        job.daemon.command("connector", "pause", job.source_key)
+        job.wait(lambda: job.daemon.status(job.source_key)["state"] == "paused", "the paused source")
+        shown = json.loads(job.daemon.command("state", "show", job.source_key, "--json"))
+        state = json.loads(shown["state"]["bytes"])
+        for newer in ("snapshot", "restarts", "failures", "finished", "mixed"):
+            del state[newer]
+        shown["state"]["bytes"] = json.dumps(state)
+        job.daemon.command("state", "import", job.source_key, stdin=json.dumps(shown))
+        job.source(f"CREATE TABLE later (id int, v text); {numbered('later', 2)} GRANT SELECT ON later TO {job.user}")
+        job.daemon.command("connector", "resume", job.source_key)
+        self.is_done(job, "items", "other", "later")
+        self.assertEqual((self.reads(job, "items"), self.reads(job, "later")), ([[1, 2, 3]], [[1, 2]]))
 
     def test_a_standby_is_read_except_for_its_unlogged_tables(self):
         job = self.copy(f"CREATE UNLOGGED TABLE scratch (id int); {THREE_ITEMS}")
