@@ -119,7 +119,8 @@ struct FieldTest {
   std::shared_ptr<const bool> accepts_unchanged;
 
   // Holds if all tests hold for one of the path's matches.
-  Result<bool> operator()(Event& event, Arena& arena) const {
+  Result<bool> operator()(Event& event, Arena& arena, const Condition::Unknown& unknown) const {
+    if (unknown && unknown(path)) return fail(Errc::kDecode, fmt::format("the record lacks '{}'", path.text()));
     std::vector<Value> values;
     SLUICE_CHECK(path.read(event, arena, [&](Value& value) -> Result<void> {
       values.push_back(value);
@@ -182,8 +183,8 @@ Condition::Test Condition::compile_list(Options& options, std::string_view key) 
   std::vector<Test> tests;
   for (const Value& item : list->items()) tests.push_back(compile(item, fmt::format("{}/{}", options.pointer(key), tests.size()), options));
   if (tests.empty()) options.reject(key, fmt::format("\"{}\" must list at least one condition", key));
-  return [tests = std::move(tests), any = key == "any"](Event& event, Arena& arena) {
-    return combine_tests(tests, any, [&](const Test& test) { return test(event, arena); });
+  return [tests = std::move(tests), any = key == "any"](Event& event, Arena& arena, const Unknown& unknown) {
+    return combine_tests(tests, any, [&](const Test& test) { return test(event, arena, unknown); });
   };
 }
 
@@ -203,19 +204,20 @@ Condition::Test Condition::compile(const Value& table, const std::string& pointe
   std::vector<Test> tests{compile_field(options), compile_list(options, "all"), compile_list(options, "any")};
   std::erase(tests, nullptr);
   if (const Value* const inner = options.find("not")) {
-    tests.emplace_back([test = compile(*inner, options.pointer("not"), options)](Event& event, Arena& arena) -> Result<bool> {
-      SLUICE_TRY(const bool holds, test(event, arena));
-      return !holds;
-    });
+    tests.emplace_back(
+        [test = compile(*inner, options.pointer("not"), options)](Event& event, Arena& arena, const Unknown& unknown) -> Result<bool> {
+          SLUICE_TRY(const bool holds, test(event, arena, unknown));
+          return !holds;
+        });
   }
   if (options.find("tombstone") != nullptr) {
     tests_tombstone_ = true;
-    tests.emplace_back([wanted = options.flag("tombstone")](Event& event, Arena&) { return event.tombstone == wanted; });
+    tests.emplace_back([wanted = options.flag("tombstone")](Event& event, Arena&, const Unknown&) { return event.tombstone == wanted; });
   }
   if (const auto finished = options.finish(); !finished) parent.reject(finished.error());
   std::ranges::copy(options.watches(), std::back_inserter(parent.watches()));
-  return [tests = std::move(tests)](Event& event, Arena& arena) {
-    return combine_tests(tests, false, [&](const Test& test) { return test(event, arena); });
+  return [tests = std::move(tests)](Event& event, Arena& arena, const Unknown& unknown) {
+    return combine_tests(tests, false, [&](const Test& test) { return test(event, arena, unknown); });
   };
 }
 

@@ -11,8 +11,13 @@ class Condition {
   // Empty if `key` is absent.
   [[nodiscard]] static std::optional<Condition> read(Options& options, std::string_view key);
 
+  // Whether the record is too incomplete to give the value at a path.
+  using Unknown = std::function<bool(const Path&)>;
+
   // Fails if the record does not decide the condition, for example because it tests an unchanged TOAST value.
-  [[nodiscard]] Result<bool> evaluate(Event& event, Arena& arena) const { return test_(event, arena); }
+  [[nodiscard]] Result<bool> evaluate(Event& event, Arena& arena, const Unknown& unknown = {}) const {
+    return test_(event, arena, unknown);
+  }
   // Fails if the condition names a field but the payload has no fields.
   [[nodiscard]] Result<void> check_payload(Event& event, Arena& arena) const;
   // Makes evaluate() test the placeholder of an unchanged TOAST value as it is.
@@ -22,7 +27,7 @@ class Condition {
   [[nodiscard]] bool tests_tombstone() const { return tests_tombstone_; }
 
  private:
-  using Test = std::function<Result<bool>(Event&, Arena&)>;
+  using Test = std::function<Result<bool>(Event&, Arena&, const Unknown&)>;
 
   Test compile(const Value& table, const std::string& pointer, Options& parent);
   Test compile_list(Options& options, std::string_view key);

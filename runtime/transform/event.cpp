@@ -9,6 +9,7 @@
 
 #include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
+#include "sdk/src/hidden_key.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -57,6 +58,12 @@ Result<void> Event::store_metadata(Output& output, Arena& arena) const {
   if (loaded_metadata.is(Kind::kNull)) return {};
   output.record.key.reset();
   output.record.headers = {};
+  // A new key identifies the row again, after an earlier connector has masked the old one.
+  if (const Value* const key = loaded_metadata.find("key"); !source->key && key != nullptr && !key->is(Kind::kNull)) {
+    const Value* const headers = loaded_metadata.find("headers");
+    Value* const hidden = headers != nullptr ? headers->find(detail::kHiddenKeyHeader) : nullptr;
+    if (hidden != nullptr) *hidden = Value();
+  }
   for (const auto& [name, item] : loaded_metadata.fields()) {
     if (name == "key" && !item.is(Kind::kNull)) {
       SLUICE_TRY(const auto key, to_text(item, arena));

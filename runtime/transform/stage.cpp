@@ -10,6 +10,7 @@
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/events/step_events.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
+#include "runtime/transform/hiding/changed_key.hpp"
 #include "runtime/transform/hiding/field_copies.hpp"
 
 namespace sluice::transform {
@@ -141,6 +142,7 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
 }
 
 void Stage::take_field_reports(std::vector<FieldReport>& out) const {
+  if (copies && copies->take_key_change()) out.push_back({.step = name, .path = std::string(kChangedKeyPath), .found = true});
   for (const auto& watch : watches) {
     auto report = watch->take_report();
     if (!report) continue;

@@ -207,7 +207,7 @@ const ChangeEvent* ChangeEventReader::read(const Record& record, AppliedChanges*
 
 void ChangeEventReader::read_row(const Record& record, std::string_view op, std::string_view old_key) {
   if (!header_or_empty(record, detail::kHiddenKeyHeader).empty()) {
-    throw RecordError(error_code_, "a transform has masked or removed a column of the key, so the change does not identify its row",
+    throw RecordError(error_code_, "a transform has masked a column of the key, so the change does not identify its row",
                       {.hint = "Hide that column with the transform hash, which keeps keys distinct. Then request a snapshot."});
   }
   if (record.has_key()) {

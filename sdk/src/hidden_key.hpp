@@ -6,7 +6,7 @@
 
 namespace sluice::detail {
 
-// Marks a change event in which a transform has masked or removed a column of the key. The event no longer identifies its row.
+// Names a column of the key that a transform has masked. The record no longer identifies its row.
 inline constexpr std::string_view kHiddenKeyHeader = "sluice.hidden_key";
 
 }  // namespace sluice::detail

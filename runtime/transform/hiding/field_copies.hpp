@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <utility>
+
 #include "runtime/transform/condition.hpp"
 #include "runtime/transform/events/event_rule.hpp"
 #include "runtime/transform/hiding/row_copies.hpp"
@@ -26,6 +28,8 @@ class FieldCopies {
 
   // Runs the step if the event is selected. An old row or a tombstone can meet `when` although the event does not.
   [[nodiscard]] Result<void> apply(Step& step, const Condition* when, bool is_selected, Event& event, Arena& arena, Events& out) const;
+  // Whether a record has got another key since the last call, although the step does not name the key.
+  [[nodiscard]] bool take_key_change() const { return std::exchange(has_changed_key_, false); }
 
  private:
   struct Visit;
@@ -38,9 +42,12 @@ class FieldCopies {
   // Returns whether the step itself applies.
   [[nodiscard]] Result<bool> hide_copies(const Condition* when, bool is_selected, Event& event, Arena& arena) const;
   [[nodiscard]] Result<void> hide_copy(const RowCopy& copy, Visit& visit) const;
-  [[nodiscard]] Result<bool> hide_in_key(Value& key, Path::Segments field, const Visit& visit) const;
-  [[nodiscard]] Result<bool> hide_in_keys(Path::Segments field, const Visit& visit) const;
-  void give_up_key(Event& event, bool is_change, Arena& arena) const;
+  [[nodiscard]] const ValueHider& hider_of(const RowCopy& copy) const { return copy.spares_ids ? id_hider_ : hider_; }
+  [[nodiscard]] Result<bool> hide_in_key(Value& key, const RowCopy& copy, const Visit& visit) const;
+  [[nodiscard]] Result<void> hide_in_keys(const RowCopy& copy, const Visit& visit) const;
+  void note_changed_key(Event& event, std::string_view column, bool is_row, Arena& arena) const;
+  void give_up_key(Event& event, std::string_view column, bool is_row, Arena& arena) const;
+  [[nodiscard]] Result<void> restore_ids(Event& event, Arena& arena) const;
   [[nodiscard]] Result<void> hide_in_lines(Event& event, Arena& arena) const;
   [[nodiscard]] std::vector<BareCopy> bare_copies(const Event& event) const;
   void hide_bare_copy(const BareCopy& copy, Event& event, Arena& arena) const;
@@ -48,8 +55,13 @@ class FieldCopies {
   const HidingStep step_;
   const Context context_;
   const ValueHider hider_;
+  const ValueHider id_hider_;
   const std::vector<RowCopy> copies_;
   const bool hides_in_document_;
+  std::optional<RE2> row_pattern_;  // set if the step masks by pattern in a whole row
+  mutable bool has_changed_key_ = false;
+  mutable std::string previous_key_;
+  mutable std::optional<bool> hid_previous_key_;
 };
 
 }  // namespace sluice::transform

@@ -7,6 +7,7 @@
 
 #include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
+#include "runtime/transform/hiding/value_hider.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -92,6 +93,7 @@ class CopyPlanner {
     copy.place = place;
     copy.holder = std::move(holder);
     copy.field = route_of({}, field);
+    copy.spares_ids = copy.spares_ids || (field.empty() && (in_key || place == CopyPlace::kDocumentKey));
     const auto is_same = [&](const RowCopy& other) {
       return other.shape == copy.shape && other.is_wrapped == copy.is_wrapped && other.place == place && other.holder == copy.holder &&
              other.field == copy.field && (!other.needs_table || copy.needs_table);
@@ -111,13 +113,11 @@ class CopyPlanner {
     // Removing or replacing a whole row says nothing about the other copies.
     if (row.rest.empty() && step_.pattern.empty()) return;
     is_former_ = is_former;
-    // A document's `_id` is removed because the key has it.
-    hides_key_ = step_.kind != HidingStep::Kind::kDelete || !std::ranges::equal(row.in_document(), route_of({"_id"}));
     next_ = {.is_wrapped = is_wrapped, .needs_table = row.is_prefixed || row.rest.empty(), .index = field_->index};
     const bool is_own_field = !row.is_prefixed && field_->is_added;
     if (begin(RecordShape::kRow, {}, row.rest) && (route.empty() || route.front().type == Path::Segment::Type::kName || row.rest.empty())) {
       add(CopyPlace::kNewRow, {}, row.rest);
-      if (!is_own_field) add_plain_key(row);
+      if (!is_own_field) add_key(row.rest);
     }
     if (is_own_field) return;
     next_.needs_table = !row.is_prefixed && row.rest.empty();
@@ -130,13 +130,8 @@ class CopyPlanner {
     add_mongo_event_copies(row.rest);
   }
 
-  // Removing a field from a plain row leaves it to the key, as after `set_key`.
-  void add_plain_key(const RowField& row) {
-    if (step_.kind != HidingStep::Kind::kDelete || row.is_prefixed) add_key(row.rest);
-  }
-
   void add_tombstone_key(const RowField& row) {
-    add_plain_key(row);
+    add_key(row.rest);
     if (starts_with_names(row.rest, {"doc", "_id"})) add_key(row.in_document());
   }
 
@@ -158,9 +153,11 @@ class CopyPlanner {
     add(CopyPlace::kNewRow, route_of({"after", "doc"}), field);
     if (!hides_key_ || (field.empty() ? step_.pattern.empty() : !starts_with_names(field, {"_id"}))) return;
     const FieldRoute id = field.empty() ? route_of({"_id"}) : route_of({}, field);
+    next_.spares_ids = field.empty();
     add(CopyPlace::kNewRow, route_of({"after"}), id);
     add(CopyPlace::kOldRow, route_of({"before"}), id);
     add_key(id);
+    next_.spares_ids = false;
   }
 
   void add_mongo_event_copies(const FieldRoute& field) {
@@ -173,12 +170,13 @@ class CopyPlanner {
   }
 
   const HidingStep& step_;
+  // Jobs delete a field because the key has it too.
+  const bool hides_key_ = step_.kind != HidingStep::Kind::kDelete;
   std::vector<HidingStep> others_;
   std::vector<RowCopy> copies_;
   const HidingStep::Field* field_ = nullptr;
   RowCopy next_;  // what the next copies have in common
   bool is_former_ = false;
-  bool hides_key_ = true;
 };
 
 }  // namespace
@@ -208,6 +206,12 @@ bool holds_raw_bson(const Value& envelope) {
 
 std::vector<RowCopy> row_copies(const HidingStep& step, std::span<const Value> steps, std::size_t index) {
   return CopyPlanner(step, steps, index).plan();
+}
+
+std::string column_of(Path::Segments route, const Value& envelope) {
+  const RowField row(route);
+  if (row.rest.empty() || row.is_in_envelope() || (!row.is_prefixed && envelope.find(route.front().name) != nullptr)) return {};
+  return row.rest.front().name;
 }
 
 bool hides_in_document(const HidingStep& step) {
@@ -241,9 +245,17 @@ bool has_nested_field(Value payload, std::string_view name, Arena& arena) {
     if (has(inner)) return true;
     payload = *inner;
   }
-  if (shape_of(payload) == RecordShape::kRow || is_envelope_member(name)) return false;
-  const std::array rows{"after", "before", "fullDocument"};
-  return std::ranges::any_of(rows, [&](const char* row) { return has(payload.find(row)); });
+  const RecordShape shape = shape_of(payload);
+  if (shape == RecordShape::kRow || is_envelope_member(name)) return false;
+  const Value* const after = payload.find("after");
+  if (shape == RecordShape::kCollection && (holds_raw_bson(payload) || (after != nullptr && has(after->find("doc"))))) return true;
+  const std::array rows{"after", "before", "fullDocument", "fullDocumentBeforeChange"};
+  if (std::ranges::any_of(rows, [&](const char* row) { return has(payload.find(row)); })) return true;
+  const Value* const update = payload.find("updateDescription");
+  Value* const updated = update != nullptr ? update->find("updatedFields") : nullptr;
+  if (updated == nullptr || route.empty()) return false;
+  Value copy = updated->clone(arena);
+  return ValueHider({}).hide_in_update(copy, route, arena).value_or(true);
 }
 
 }  // namespace sluice::transform

@@ -36,12 +36,16 @@ struct RowCopy {
   FieldRoute holder{};        // from the envelope
   FieldRoute field{};         // from the holder, or from the key
   bool needs_table = false;   // it applies only to a record that a database source has written
+  bool spares_ids = false;    // a pattern over a whole row has reached the key
   std::string_view member{};  // it does not apply to an envelope that has this member, because the path names that
   std::size_t index = 0;      // of the path in the step's `fields`
 };
 
 // The copies of the fields that steps[index] hides, except those that a path of the chain names itself. The result points into `step`.
 [[nodiscard]] std::vector<RowCopy> row_copies(const HidingStep& step, std::span<const Value> steps, std::size_t index);
+
+// The column of the row that a path starts in. Empty if the path names a part of the envelope.
+[[nodiscard]] std::string column_of(Path::Segments route, const Value& envelope);
 
 // Whether one of the step's paths reaches into the document of a MongoDB mirror.
 [[nodiscard]] bool hides_in_document(const HidingStep& step);

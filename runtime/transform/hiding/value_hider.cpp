@@ -48,6 +48,25 @@ std::string with_words_replaced(std::string_view line, std::string_view word, st
 
 }  // namespace
 
+const RE2& generated_id() {
+  static const RE2 kGeneratedId(R"((?i)\b([0-9a-f]{24}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})\b)");
+  return kGeneratedId;
+}
+
+Step::Replacer sparing_ids(Step::Replacer replace) {
+  return [replace = std::move(replace)](Value& value, Arena& arena) -> Result<void> {
+    SLUICE_TRY(const std::string_view text, to_text(value, arena));
+    if (std::string rest(text); RE2::GlobalReplace(&rest, generated_id(), "") > 0) {
+      const Value plain = Value::string(arena.copy(rest));
+      const Value others = value.is_container() ? parse_json(plain.text(), arena).value_or(plain) : plain;
+      Value hidden = others.clone(arena);
+      SLUICE_CHECK(replace(hidden, arena));
+      if (is_same_content(others, hidden)) return {};
+    }
+    return replace(value, arena);
+  };
+}
+
 bool may_hold_field(std::string_view text, Path::Segments field) {
   return field.empty() || text.contains(field.front().name) || text.contains('\\');
 }

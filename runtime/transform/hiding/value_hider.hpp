@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "runtime/transform/pattern.hpp"
 #include "runtime/transform/steps/step.hpp"
 
 namespace sluice::transform {
@@ -21,6 +22,11 @@ class ValueHider {
  private:
   Step::Replacer replace_;
 };
+
+// Matches an ObjectId or a UUID.
+[[nodiscard]] const RE2& generated_id();
+// Like `replace`, but leaves a value alone if only its ObjectIds and UUIDs would change.
+[[nodiscard]] Step::Replacer sparing_ids(Step::Replacer replace);
 
 // False only if the text is certainly no JSON with that field.
 [[nodiscard]] bool may_hold_field(std::string_view text, Path::Segments field);

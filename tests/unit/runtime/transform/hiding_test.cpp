@@ -81,11 +81,12 @@ TEST(HiddenFields, AMaskedKeyIsRemovedInsteadOfMergingRows) {
   const Metadata moved{.key = "{`email`:`ann`}", .headers = {{"__debezium.oldkey", "{`email`:`anne`}"}}};
   for (const std::string& step : {hiding("mask", "`after.email`"), hiding("mask", "`.`", ",`pattern`:`^anne?$`")}) {
     EXPECT_EQ(run_one(step, "{`op`:`c`,`after`:{`email`:`ann`}}", moved),
-              "{`op`:`c`,`after`:{`email`:`***`}} __debezium.oldkey:{`email`:`***`} sluice.hidden_key:true");
+              "{`op`:`c`,`after`:{`email`:`***`}} __debezium.oldkey:{`email`:`***`} sluice.hidden_key:email");
   }
-  EXPECT_EQ(run_one(hiding("delete_fields", "`after.email`"), "TOMBSTONE", {.key = "{`schema`:{},`payload`:{`email`:`ann`}}"}),
-            "TOMBSTONE");
-  EXPECT_EQ(run_one(hiding("mask", "`email`"), "{`email`:`ann`}", {.key = "{`email`:`ann`}"}), "{`email`:`***`}");
+  EXPECT_EQ(run_one(hiding("mask", "`after.email`"), "TOMBSTONE", {.key = "{`schema`:{},`payload`:{`email`:`ann`}}"}),
+            "TOMBSTONE sluice.hidden_key:email");
+  EXPECT_EQ(run_one(hiding("mask", "`email`"), "{`email`:`ann`}", {.key = "{`email`:`ann`}"}), "{`email`:`***`} sluice.hidden_key:email");
+  EXPECT_EQ(run_one("{`type`:`set_key`,`field`:`id`}", "{`id`:1}", {.headers = {{"sluice.hidden_key", "email"}}}), "{`id`:1} key=1");
   EXPECT_EQ(run_one(hiding("mask", "`email`") + ",{`type`:`set_key`,`field`:`$key.id`}", "{}", {.key = "{`id`:1,`email`:`ann`}"}),
             "{} key=1");
   const std::string inserted = "{`_id`:{`_data`:`616E6E`},`operationType`:`delete`,`documentKey`:{`_id`:`ann`}}";
@@ -110,6 +111,52 @@ TEST(HiddenFields, AConditionIsTestedOnTheOldRowAndForATombstone) {
   EXPECT_TRUE(tombstone_of("lists").contains("`ann`"));
 }
 
+TEST(HiddenFields, DeletingAFieldLeavesTheKey) {
+  const Metadata keyed{.key = "{`id`:1}"};
+  const std::string step = hiding("delete_fields", "`after.id`");
+  EXPECT_EQ(run_one(step, kEmailUpdate, keyed), "{`op`:`u`,`before`:{`email`:`ann`},`after`:{`email`:`ann`}} key={`id`:1}");
+  EXPECT_EQ(run_one(step, "TOMBSTONE", keyed), "TOMBSTONE key={`id`:1}");
+}
+
+TEST(HiddenFields, APatternOverARowSparesGeneratedIds) {
+  const std::string pattern = ",`pattern`:`[0-9]{12,16}`";
+  for (const std::string id : {"65a1b2c3d4567890123456ab", "123e4567-e89b-12d3-a456-426614174000"}) {
+    const std::string key = "{`_id`:`" + id + "`}";
+    const std::string event = "{`op`:`c`,`after`:{`_id`:`" + id + "`,`doc`:{}},`source`:{`connector`:`mongodb`,`table`:`t`}}";
+    EXPECT_EQ(run_one(hiding("mask", "`after.doc`", pattern), event, {.key = key}), event + " key=" + key);
+    const std::string change = "{`op`:`c`,`after`:{}}";
+    EXPECT_EQ(run_one(hiding("mask", "`.`", pattern), change, {.key = key}), change + " key=" + key);
+    EXPECT_EQ(run_one(hiding("mask", "`.`", pattern), change, {.key = "{`id`:`" + id + "`,`card`:4111111111111111}"}),
+              change + " sluice.hidden_key:card");
+    const Metadata row{.key = key, .headers = {{"postgres.columns", "{}"}}};
+    EXPECT_TRUE(run_one(hiding("mask", "`.`", pattern), key, row).starts_with(key + " key=" + key));
+    EXPECT_FALSE(run_one(hiding("mask", "`.`", ",`pattern`:`[-0-9a-f]{24,}`"), key, row).contains(id));
+    EXPECT_EQ(run_one(hiding("mask", "`_id`", pattern), "{}", {.key = key}), "{} sluice.hidden_key:_id");
+  }
+}
+
+TEST(HiddenFields, APartialRowLeavesAConditionUndecided) {
+  const std::string in_eu = "{`field`:`after.c`,`equals`:`EU`}";
+  const std::string step = hiding("hash", "`after.id`", ",`when`:" + in_eu);
+  const auto of_table = [](const std::string& columns) {
+    return Metadata{.key = "{`id`:`ann`}", .headers = {{"sluice.table", "{`name`:`t`}"}, {"postgres.columns", columns}}};
+  };
+  const Metadata table = of_table("{`id`:[],`c`:[]}");
+  const auto deleted = [](const std::string& more) { return "{`op`:`d`,`before`:{`id`:`ann`" + more + "},`after`:null}"; };
+  EXPECT_TRUE(run_one(step, deleted(""), table).contains("cannot tell whether to hide the key"));
+  EXPECT_TRUE(run_one(step, deleted(",`c`:null"), {.key = table.key}).contains("cannot tell whether to hide the key"));
+  EXPECT_TRUE(run_one(step, deleted(",`c`:`EU`"), table).contains("key={`id`:" + hashed_ann()));
+  const std::string of_other_table = hiding("hash", "`after.id`", ",`when`:{`all`:[" + in_eu + ",{`field`:`op`,`equals`:`c`}]}");
+  for (const std::string& shown : {run_one(step, deleted(",`c`:`US`"), table), run_one(step, deleted(",`c`:null"), table),
+                                   run_one(step, deleted(""), of_table("{`id`:[]}")), run_one(of_other_table, deleted(""), table)})
+    EXPECT_TRUE(shown.contains("`before`:{`id`:`ann`") && shown.contains("key={`id`:`ann`}")) << shown;
+  for (const std::string& other : {step, hiding("hash", "`after.id`", ",`when`:{`field`:`source.db`,`equals`:`shop`}")})
+    EXPECT_EQ(run_one(other, "TOMBSTONE", {.key = table.key}), "TOMBSTONE sluice.hidden_key:id");
+  const std::string update = "{`operationType`:`update`,`documentKey`:{},`updateDescription`:{`updatedFields`:{`email`:";
+  check(hiding("mask", "`fullDocument.email`", ",`when`:{`field`:`fullDocument.country`,`equals`:`EU`}"),
+        {{update + "`ann`}}}", update + "`***`}}}"}, {update + "`ann`}},`fullDocument`:{}}", update + "`ann`}},`fullDocument`:{}}"}});
+}
+
 TEST(HiddenFields, ALineThatAParserHasKeptIsMaskedToo) {
   const auto after_parser = [](const std::string& parser) {
     return "{`type`:`" + parser + "`,`field`:`line`,`target`:`.`}," + hiding("mask", "`user`");
@@ -122,7 +169,8 @@ TEST(HiddenFields, ALineThatAParserHasKeptIsMaskedToo) {
 TEST(HiddenFields, TheKeyOrHeaderThatAFieldComesFromIsHiddenToo) {
   const std::string rule = "`event`:{`time`:``,`origin`:{`ip`:`$key`,`user`:`$headers.user`}},";
   const Metadata sender{.key = "ann", .headers = {{"user", "ann"}}};
-  EXPECT_EQ(run_one(hiding("mask", "`ip`,`user`"), "hello", sender, rule), "{`message`:`hello`,`ip`:`***`,`user`:`***`} user:***");
+  EXPECT_EQ(run_one(hiding("mask", "`ip`,`user`"), "hello", sender, rule),
+            "{`message`:`hello`,`ip`:`***`,`user`:`***`} user:*** sluice.hidden_key:ip");
   EXPECT_EQ(run_one(hiding("mask", "`ip`,`user`"), "{`ip`:1}", sender, rule), "{`ip`:`***`} key=ann user:ann");
   const Metadata described{.key = "ann", .headers = {{"sluice.schema", "key(`email`) struct<`email`: auto>"}}};
   EXPECT_FALSE(run_one(hiding("hash", "`email`"), "{`email`:`ann`}", described).contains("ann"));

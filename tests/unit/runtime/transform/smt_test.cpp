@@ -40,6 +40,13 @@ TEST(ConnectTransforms, AFieldThatWouldPassInTheClearFailsTheRecord) {
   const std::string mask = "{`type`:`MaskField$Value`,`fields`:`email`}";
   for (const std::string& step : {mask, std::string("{`type`:`ReplaceField$Value`,`exclude`:`after.email`}")})
     EXPECT_TRUE(smt_result(step, event).contains("would pass in the clear")) << step;
+  for (const std::string members :
+       {"`updateDescription`:{`updatedFields`:{`email.0`:`ann`}}", "`fullDocumentBeforeChange`:{`email`:`ann`}"}) {
+    const std::string update = "{`operationType`:`update`,`documentKey`:{}," + members + "}";
+    EXPECT_TRUE(smt_result("{`type`:`ReplaceField$Value`,`exclude`:`email`}", update).contains("would pass in the clear")) << members;
+  }
+  EXPECT_TRUE(smt_result(mask, "{`op`:`c`,`after`:{`doc`:{`email`:`ann`}},`source`:{`connector`:`mongodb`,`table`:`t`}}")
+                  .contains("would pass in the clear"));
   EXPECT_EQ(smt_result(mask + ",{`type`:`ExtractField$Value`,`field`:`after`}," + mask, event), "{`email`:``}");
   EXPECT_EQ(smt_result(mask, "{`sender`:{`email`:`ann`}}"), "{`sender`:{`email`:`ann`},`email`:null}");
 }
