@@ -8,6 +8,7 @@
 
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
+#include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::sql {
 
@@ -65,6 +66,7 @@ void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
     }
   }
   if (!key_.empty()) return;
+  upserts::reject_hidden_key(record);
   const TableSchema* described = source_.declared;
   if (described == nullptr && settings_.create_tables && !change.source_columns.empty() && !record.has_key())
     described = schemas_.read(record);
@@ -121,6 +123,7 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   }
   const bool plans_record_key = settings_.infer_types || (database_.plans_record_key && !key_.empty());
   if (key_.empty() && settings_.mode == Mode::kUpsert) choose_upsert_key(record, change);
+  if (settings_.mode != Mode::kInsert) upserts::reject_hidden_key(record, key_);
   const std::size_t fields = change.values.size();
   if (!settings_.follow_description || change.operation != ChangeOperation::kInsert) {
     for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1 && !settings_.follow_description);

@@ -275,6 +275,28 @@ class Jobs(Shop):
         self.drain()
         self.assertEqual([each["doc"] for each in target.client.database.t.find().sort("_id")], [{"_id": 1, "email": "***"}, {"_id": 2}])
 
+    def test_a_hidden_pattern_spares_an_object_id(self):
+        ids = [bson.ObjectId(f"65a1b2c3d4567890123456a{n}") for n in "bc"]
+        self.db.t.insert_many([{"_id": each, "note": "card 4111111111111111"} for each in ids])
+        targets = {name: Target("postgres", self.daemon) for name in ("after.doc", "after", ".")}
+        for n, (field, target) in enumerate(targets.items()):
+            self.job(target, f"j{n}", transforms=[{"type": "mask", "fields": [field], "pattern": r"\d{13,16}"}])
+        self.drain()
+        self.db.t.delete_one({"_id": ids[0]})
+        self.drain()
+        for field, target in targets.items():
+            self.assertEqual(target.client.sql("SELECT _id, doc->>'note' AS note FROM t"), [{"_id": str(ids[1]), "note": "card ***"}], field)
+
+    def test_a_hidden_key_is_rejected_only_by_an_upsert(self):
+        self.db.t.insert_one({"_id": "ann"})
+        steps = [{"type": "unwrap_envelope"}, {"type": "mask", "fields": ["_id"]}, {"type": "delete_fields", "fields": ["_id"]}]
+        source = job_section("source", "mongodb_source", **self.source, envelope="sluice", raw_bson=False, transforms=steps)
+        for mode, count in ("insert", 1), ("upsert", 0):
+            target = Target("mongodb", self.daemon)
+            self.daemon.deploy(mode, "edition = 3\n" + source + job_section("sink", "mongodb_sink", **target.client.settings() | {"mode": mode, "collection": "t"}))
+            self.assertEqual("hidden a field of the key" in self.drain(), count == 0)
+            self.assertEqual(target.client.database.t.count_documents({}), count)
+
     def test_a_hidden_field_reaches_no_file_in_any_envelope(self):
         self.db.create_collection("t", changeStreamPreAndPostImages={"enabled": True})
         self.db.t.insert_one({"_id": 1, "to": [{"email": "ann@1"}]})

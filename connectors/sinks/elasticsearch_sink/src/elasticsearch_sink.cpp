@@ -11,6 +11,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/cdc/described_payload.hpp"
+#include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -235,6 +236,7 @@ JsonValue ElasticsearchSink::read_document(const Batch& batch, const Record& rec
 }
 
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
+  if (settings_.id.find("{key}") != std::string::npos) upserts::reject_hidden_key(record);
   const bool is_explicit = settings_.on_tombstone != OnTombstone::kAuto;
   const std::string_view text = record.payload_or_empty();
   if (is_explicit && (record.is_tombstone() || (settings_.text_field.empty() && (text.empty() || text == "null")))) {

@@ -56,6 +56,9 @@ def _key_of(message: Message, fields: dict[str, Any], is_strict: bool) -> tuple[
     if not (table := read_table_schema(message.headers)) or (is_strict and not (table.key or table.name or table.has_database_text)):
         raise RecordError("iceberg.no_key", 'mode = "upsert" needs a description of the record\'s table, which names its key',
                           hint=f"End {_NAME_KEY_HINT}")
+    if (hidden := message.headers.get("sluice.hidden_key")) and (not table.key or hidden.decode(errors="replace") in table.key):
+        raise RecordError("iceberg.no_key", "a transform has hidden a field of the key, so the record does not identify its row",
+                          hint='Hide that field with the transform hash, which keeps keys distinct, or set mode = "append".')
     for name in table.key:
         if fields.get(name) is None or isinstance(fields[name], dict | list):
             raise RecordError("iceberg.no_key", f"the row has no plain value in its key field {name[:200]}",

@@ -143,6 +143,9 @@ class MeilisearchSink final : public ChunkedSink {
       throw ConfigError("/index", "the index " + index + " has the primary key " + key + ", so different rows could replace each other",
                         "set `primary_key` if " + key + " is unique across all rows that you send there, or choose a new `index`");
     }
+    const std::string_view hidden = table != nullptr ? header_or_empty(record, "sluice.hidden_key") : "";
+    if (!hidden.empty() && (key == hidden || (key == kOwnKey && names.empty())))
+      throw RecordError("meilisearch.rejected", "a transform has hidden a field of the key; use the transform hash, or set `primary_key`");
     out += '{';
     if (!row[key].exists()) {
       const JsonValue fields = wraps_payload_ && (key != kOwnKey || !names.empty()) ? fields_.read(record) : row;

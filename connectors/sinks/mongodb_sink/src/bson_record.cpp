@@ -10,6 +10,8 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/upserts/hidden_key.hpp"
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -109,7 +111,10 @@ Document copied_id(const Document& from, std::string_view what, bool may_be_null
 }
 
 Document chosen_id(const BsonSettings& settings, const Batch& batch, const Record& record, const Document& value) {
-  const auto key = [&] { return record.has_key() ? parse_document(record.key_or_empty(), "key") : Document(); };
+  const auto key = [&] {
+    upserts::reject_hidden_key(record);
+    return record.has_key() ? parse_document(record.key_or_empty(), "key") : Document();
+  };
   switch (settings.id) {
     case IdSource::kKey:
       return single("_id", key());

@@ -6,6 +6,7 @@
 
 #include "bson_record.hpp"
 #include "connectors/lib/cdc/described_payload.hpp"
+#include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::mongodb_sink {
 namespace {
@@ -92,6 +93,7 @@ void MongodbSink::write_records(const Batch& batch, BulkWriter& writer) {
 
 std::optional<Document> MongodbSink::read_key(const Record& record) {
   key_fields_.clear();
+  if (settings_.mode == Mode::kUpsert) upserts::reject_hidden_key(record);
   if (settings_.mode != Mode::kUpsert || !record.has_key()) return std::nullopt;
   if (!record.key_or_empty().starts_with('{')) return single("_id", record.key_or_empty());
   for (const JsonValue field : key_.parse(record.key_or_empty())) key_fields_.push_back({.name = field.key(), .value = field});

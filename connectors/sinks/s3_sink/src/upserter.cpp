@@ -12,6 +12,7 @@
 
 #include "columns_file.hpp"
 #include "connectors/lib/parquet/row_filter.hpp"
+#include "connectors/lib/upserts/hidden_key.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
@@ -90,6 +91,7 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
   scope_.is_staged = !version.empty() && version == open_reload(scope_.directory);
   scope_.key.clear();
   const TableSchema* table = schemas_.read(*input.record);
+  if (table != nullptr && !input.record->has_key()) upserts::reject_hidden_key(*input.record, key_names(table->columns));
   if (table != nullptr && std::ranges::any_of(table->columns, &TableColumn::key)) {
     keyless_.clear(scope_.directory);
   } else if (table == nullptr || !keyless_.admit(table, scope_.directory)) {

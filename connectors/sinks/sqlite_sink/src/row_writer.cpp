@@ -14,6 +14,7 @@
 #include "connectors/lib/sql/load_settings.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sqlite/types.hpp"
+#include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::sqlite {
 namespace {
@@ -96,6 +97,7 @@ Value RowWriter::sample_of(const std::string& column) {
 
 void RowWriter::write(const Record& record) {
   describe(record);
+  if (rules_.upserts) upserts::reject_hidden_key(record, rules_.key);
   if (record.is_tombstone()) return erase(record);
   write_object(document_.parse(record.payload_or_empty()), rules_.is_load ? header_or_empty(record, sql::kJsonNullsHeader) : "");
 }
