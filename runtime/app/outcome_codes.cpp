@@ -62,6 +62,9 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.had_splits", kInvalidInput,
        "The source has stored positions per split but now runs without splits, so it would resume from an outdated position. Restore its "
        "previous configuration or use a new connector key."},
+      {"pipeline.keys_changed", kConflict,
+       "A transform now hides its field in the record keys too, but the connector ran before with the keys in the clear. If the "
+       "destination finds rows by key, empty it and load it again. Then run `sluice connector acknowledge`."},
       {"pipeline.message_too_large", kGiveUp,
        "A queue's message was rejected and does not fit into a dead letter, so the source left it unacknowledged and stopped. Take it from "
        "the broker, or set failure.record = \"skip\" to discard it."},

@@ -159,7 +159,9 @@ Result<std::size_t> RecordTransformer::stream(const TransformInputs& inputs, con
                 receive);
   }
   if (!records.empty()) status_->latencies->observe(Stage::kTransform, clock_.monotonic() - began);
-  log_raised(config_, status_->steps.note(chain_->take_field_reports(), clock_.wall()));
+  const std::vector<transform::FieldReport> reports = chain_->take_field_reports();
+  log_raised(config_, status_->steps.note(reports, clock_.wall()));
+  status_->keys.note(reports);
   forget_from(start + (unavailable ? 0 : taken));
   if (unavailable) return fail(sluice::Errc::kTimeout, *std::move(unavailable));
   if (const auto noted = status_->changes.note(changes); !noted) {

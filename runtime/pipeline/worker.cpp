@@ -313,6 +313,7 @@ Result<client::TopicInfo> Worker::prepare_dead_letters() {
 
 Result<void> Worker::load_conditions() {
   SLUICE_CHECK(context_.conditions->load());
+  SLUICE_CHECK(context_.transform_status->keys.start());
   return context_.transform_status->changes.start();
 }
 

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mirror with transforms: unchanged TOAST columns, hidden columns, and change events that a step fails."""
+import json
+from collections import Counter
+
 from tests.servers.postgres.mirror_case import THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 from tests.support.connector_files import job_section
+from tests.support.waiting import wait_for
 
+HASH_ID = {"type": "hash", "secret": "0123456789abcdef", "fields": ["after.id"]}
 TOASTED = """CREATE TABLE items (id int PRIMARY KEY, n int, bio text, note text);
     ALTER TABLE items ALTER bio SET STORAGE EXTERNAL, ALTER note SET STORAGE EXTERNAL;
     INSERT INTO items VALUES (1, 1, repeat('x', 9000), repeat('y', 9000))"""
@@ -73,17 +78,68 @@ class Transforms(MirrorCase):
     def test_a_masked_key_merges_no_rows(self):
         job = self.job("CREATE TABLE items (email text PRIMARY KEY); INSERT INTO items VALUES ('a@'), ('b@')")
         job.sink_options = """transforms = [{type = "mask", fields = ["after.email"]}]"""
-        job.start().complains("masked or removed a column of the key")
+        job.start().complains("masked a column of the key")
         job.others_flow()
         self.assertEqual(job.target("TABLE items"), [])
 
-    def test_a_masked_key_merges_no_polled_rows(self):
+    def test_only_an_upsert_by_a_masked_key_rejects_polled_rows(self):
         job = self.job("CREATE TABLE items (email text PRIMARY KEY, n int NOT NULL UNIQUE); INSERT INTO items VALUES ('a@', 1), ('b@', 2)")
         source = job_section("source", "postgres_source", connection=job.source.uri(), table="items", cursor_columns=["n"],
                              transforms=[{"type": "mask", "fields": ["email"]}])
-        job.daemon.deploy("polled", "edition = 3\n" + source + job_section("sink", "postgres_sink", connection=job.target.uri()))
+
+        def run(name, **settings):
+            job.daemon.deploy(name, "edition = 3\n" + source + job_section("sink", "postgres_sink", connection=job.target.uri(), **settings))
+            return job.daemon.cli("run", "--until-drained")
+
+        for name, settings in ("appended", {"mode": "insert"}), ("numbered", {"key_columns": ["n"]}):
+            self.assertNotIn("hidden a field", run(name, **settings))
+            self.assertEqual(job.target(f"TABLE {name} ORDER BY n"), [("***", 1), ("***", 2)])
+        job.target("CREATE TABLE existing (email text PRIMARY KEY, n int)")
+        for name in "created", "existing":
+            self.assertRegex(run(name), f"{name}_sink.*hidden a field of the key")
+        self.assertEqual(job.target("TABLE existing"), [])
+
+    def test_a_tombstone_gets_the_key_of_its_delete(self):
+        job = self.job("""CREATE TABLE items (id text PRIMARY KEY, c text); ALTER TABLE items REPLICA IDENTITY FULL;
+                          INSERT INTO items VALUES ('ann', 'EU'), ('bob', 'US')""")
+        when = {"all": [{"field": "after.c", "equals": "EU"}, {"field": "source.db", "exists": True}]}
+        source = job_section("source", "postgres_cdc_source", connection=job.source.uri(), tables=["items"], slot=job.name + "_f",
+                             transforms=[HASH_ID | {"when": when}])
+        job.daemon.deploy("log", "edition = 3\n" + source + job_section("sink", "file_sink", path=job.daemon.root / "out", record_envelope=True))
         job.daemon.cli("run", "--until-drained")
-        self.assertEqual(job.target("TABLE polled ORDER BY n"), [("***", 1), ("***", 2)])
+        job.source("DELETE FROM items")
+        job.daemon.cli("run", "--until-drained")
+        keys = Counter(str(record["key"]) for record in map(json.loads, job.daemon.read("out").splitlines()) if record.get("key"))
+        self.assertEqual(sorted(("bob" in key, "ann" in key, count) for key, count in keys.items()), [(False, False, 3), (True, False, 3)])
+
+    def test_changed_keys_ask_for_a_reload_until_it_is_acknowledged(self):
+        job = self.job("CREATE TABLE items (id text PRIMARY KEY, n serial UNIQUE); INSERT INTO items VALUES ('a')")
+        daemon = job.daemon
+
+        def deploy(name, side=None):
+            ends = {"source": {"connection": job.source.uri(), "table": "items", "cursor_columns": ["n"]}, "sink": {"connection": job.target.uri()}}
+            ends.get(side, {})["transforms"] = [HASH_ID | {"fields": ["id"]}]
+            daemon.deploy(name, "edition = 3\n" + "".join(job_section(end, f"postgres_{end}", **settings) for end, settings in ends.items()))
+
+        def warned_after(row):
+            job.source(f"INSERT INTO items VALUES ('{row}')")
+            daemon.cli("run", "--until-drained")
+            daemon.start()
+            keys = [f"{name}_{side}" for name in ("a", "b", "c", "d") for side in ("source", "sink")]
+            wait_for(lambda: daemon.serving(keys), "the jobs")
+            return [key for key in keys if any(each["code"] == "pipeline.keys_changed" for each in daemon.status(key)["conditions"])]
+
+        # A connector without the step stores the same as one of release 0.5.
+        for name in "a", "b":
+            deploy(name)
+        daemon.cli("run", "--until-drained")
+        for name, side in ("a", "source"), ("b", "sink"), ("c", "source"), ("d", "sink"):
+            deploy(name, side)
+        daemon.cli("run", "--until-drained")
+        self.assertEqual(warned_after("b"), ["a_source", "b_sink"])
+        daemon.command("connector", "acknowledge", "a_source", "pipeline.keys_changed")
+        daemon.stop()
+        self.assertEqual(warned_after("c"), ["b_sink"])
 
     def check_failed_change(self, side, key, rule):
         job = self.job(THREE_ITEMS)
