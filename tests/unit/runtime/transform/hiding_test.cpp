@@ -122,14 +122,15 @@ TEST(HiddenFields, APatternOverARowSparesGeneratedIds) {
   const std::string pattern = ",`pattern`:`[0-9]{12,16}`";
   for (const std::string id : {"65a1b2c3d4567890123456ab", "123e4567-e89b-12d3-a456-426614174000"}) {
     const std::string key = "{`_id`:`" + id + "`}";
+    const std::string shown_key = " key=" + key;
     const std::string event = "{`op`:`c`,`after`:{`_id`:`" + id + "`,`doc`:{}},`source`:{`connector`:`mongodb`,`table`:`t`}}";
-    EXPECT_EQ(run_one(hiding("mask", "`after.doc`", pattern), event, {.key = key}), event + " key=" + key);
+    EXPECT_EQ(run_one(hiding("mask", "`after.doc`", pattern), event, {.key = key}), event + shown_key);
     const std::string change = "{`op`:`c`,`after`:{}}";
-    EXPECT_EQ(run_one(hiding("mask", "`.`", pattern), change, {.key = key}), change + " key=" + key);
+    EXPECT_EQ(run_one(hiding("mask", "`.`", pattern), change, {.key = key}), change + shown_key);
     EXPECT_EQ(run_one(hiding("mask", "`.`", pattern), change, {.key = "{`id`:`" + id + "`,`card`:4111111111111111}"}),
               change + " sluice.hidden_key:card");
     const Metadata row{.key = key, .headers = {{"postgres.columns", "{}"}}};
-    EXPECT_TRUE(run_one(hiding("mask", "`.`", pattern), key, row).starts_with(key + " key=" + key));
+    EXPECT_TRUE(run_one(hiding("mask", "`.`", pattern), key, row).starts_with(key + shown_key));
     EXPECT_FALSE(run_one(hiding("mask", "`.`", ",`pattern`:`[-0-9a-f]{24,}`"), key, row).contains(id));
     EXPECT_EQ(run_one(hiding("mask", "`_id`", pattern), "{}", {.key = key}), "{} sluice.hidden_key:_id");
   }
