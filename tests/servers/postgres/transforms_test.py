@@ -76,7 +76,8 @@ class Transforms(MirrorCase):
         job.no_dead_letters()
 
     def test_a_masked_key_merges_no_rows(self):
-        job = self.job("CREATE TABLE items (email text PRIMARY KEY); INSERT INTO items VALUES ('a@'), ('b@')")
+        table = "CREATE TABLE items (email text PRIMARY KEY)"
+        job = self.job(f"{table}; INSERT INTO items VALUES ('a@'), ('b@')", target=table)
         job.sink_options = """transforms = [{type = "mask", fields = ["after.email"]}]"""
         job.start().complains("masked a column of the key")
         job.others_flow()
