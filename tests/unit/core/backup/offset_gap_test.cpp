@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/backup/offset_gap.hpp"
 
+#include <array>
+
 #include "core/client/answer.hpp"
 #include "core/partition/errc.hpp"
 #include "tests/unit/core/client/client_fixture.hpp"
@@ -27,8 +29,11 @@ TEST_F(OffsetGap, FencesTheProducersOfOpenTransactionsAndLeavesThemOpen) {
   start();
   const partition::TransactionIndex restored = propose(begin);
   EXPECT_TRUE(restored.find(7)->is_open());
-  const Result<void> admitted = restored.check({7, 1, 0, true});
-  EXPECT_TRUE(!admitted && admitted.error().is(partition::Errc::kFenced));
+  // The producer may have restarted since the backup.
+  for (const std::int16_t epoch : std::to_array<std::int16_t>({1, 2, INT16_MAX - 1})) {
+    const Result<void> admitted = restored.check({7, epoch, 0, true});
+    EXPECT_TRUE(!admitted && admitted.error().is(partition::Errc::kFenced)) << epoch;
+  }
 }
 
 }  // namespace
