@@ -149,6 +149,17 @@ TEST_F(TransactionTableTest, ADelayedRequestDoesNotActOnTheNextTransaction) {
   EXPECT_EQ(end(false), kNone);
 }
 
+TEST_F(TransactionTableTest, ADelayedRequestForAnEpochDoesNotUndoALaterAbort) {
+  restart();
+  const TransactionCaller delayed = caller;
+  caller.connected_at = 1s;
+  restart(/*is_running=*/true);
+  add_partition();
+  ASSERT_EQ(end(false), kNone);
+  EXPECT_EQ(init(delayed).error, kStaleConnection);
+  EXPECT_EQ(end(false), kNone);
+}
+
 TEST_F(TransactionTableTest, OffsetsMayUseAnOlderConnectionThanTheirTransaction) {
   restart();
   const TransactionCaller older = caller;

@@ -15,19 +15,20 @@ void init_transactional_id(GroupService service, Call<InitProducerIdRequest> cal
   if (const auto allowed = check_may_transact(service.broker, *call.caller, id); !allowed)
     return refuse_producer_id(call, allowed.error().code);
   const InitProducerIdRequest& request = call.request;
-  InitProducerCall init{{id, scope_of(*call.caller), {request.producer_id, request.producer_epoch}},
+  const std::shared_ptr<const Caller> caller = call.caller;
+  InitProducerCall init{transaction_caller(*caller, id, {request.producer_id, request.producer_epoch}),
                         std::chrono::milliseconds(request.transaction_timeout_ms)};
-  service.coordinator.call(
-      &TransactionTable::init_producer, std::move(init), [id, call = std::move(call)](const InitProducerResult& result) {
-        if (result.error == GroupError::kPolicyViolation) {
-          logging::Logger().warn(
-              "refused the transactional id `{}`: the limit of about a million ids is reached; idle ones expire in a day",
-              clean_text(id, 249));
-        }
-        call.respond({.error_code = to_transaction_code(result.error, call.version >= 4),
-                      .producer_id = result.producer.id,
-                      .producer_epoch = result.producer.epoch});
-      });
+  call_as_writer(service.coordinator, *caller, &TransactionTable::init_producer, std::move(init),
+                 [id, call = std::move(call)](const InitProducerResult& result) {
+                   if (result.error == GroupError::kPolicyViolation) {
+                     logging::Logger().warn(
+                         "refused the transactional id `{}`: the limit of about a million ids is reached; idle ones expire in a day",
+                         clean_text(id, 249));
+                   }
+                   call.respond({.error_code = to_transaction_code(result.error, call.version >= 4),
+                                 .producer_id = result.producer.id,
+                                 .producer_epoch = result.producer.epoch});
+                 });
 }
 
 }  // namespace

@@ -129,6 +129,8 @@ void TransactionTable::init_producer(InitProducerCall call, GroupReply<InitProdu
 
   StoredTransaction& stored = at->second;
   const bool is_repeated = running.id >= 0 && running == stored.previous && stored.producer.epoch < kFencingEpochMax;
+  if (is_repeated && call.caller.connected_at < at->second.connections.of_transactions)
+    return context_.outbox.refuse(std::move(reply), GroupError::kStaleConnection);
   if (stored.state == TransactionState::kOngoing && !is_repeated) {
     stored.previous = running;
     decide(at, /*commits=*/false, /*fences=*/true);
