@@ -47,8 +47,8 @@ ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", 
 # The error catalog lists the codes of every library.
 APP = ABOVE_API + HTTP_SDK + ["sluice/change/fingerprint.hpp", "sluice/change/type.hpp", "sluice/values/storage.hpp",
                               "codec/value", "runtime/placement", "runtime/placement/cluster", "core/backup", "core/metadata/kafka_configs.hpp",
-                              "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
-                              "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"]
+                              "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp", "core/partition/op.hpp",
+                              "core/entry/entry.hpp", "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"]
 MODULES = "runtime/modules/"
 MODULE = APP + ["runtime/app"]
 FORMATS = TRANSFORM + HTTP_SDK + ["codec/binary", HEADER_NAMES, "sluice/csv_parser.hpp", "sluice/csv_writer.hpp", "sdk/src/unavailable_value.hpp"]
