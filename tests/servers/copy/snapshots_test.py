@@ -12,7 +12,6 @@ import os
 import random
 import signal
 import sqlite3
-import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -20,7 +19,8 @@ from tests.integration.copy.copy_case import CommandCase
 from tests.integration.copy.schemes_test import PLUGINS, URL
 from tests.servers.copy.pair_case import SQL_ERRORS, Mysql, Postgres
 from tests.support import postgres_server
-from tests.support.command_line import PROGRAM, main
+from tests.support.command_line import BUILD, main
+from tests.support.daemon import Daemon
 from tests.support.faulty_proxy import FaultyProxy
 from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
@@ -308,27 +308,20 @@ class OtherDestinations(Bank):
 
 
 class Jobs(Bank):
-    def run_job(self, *options):
-        process = subprocess.Popen([PROGRAM, "run", "bank.toml", "--until-drained", "--strict", *options], cwd=self.root, env=self.env,
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        self.enterContext(process)
-        self.addCleanup(process.kill)
-        return process
-
     def test_only_the_sink_that_appends_is_warned_of(self):
-        self.write("bank.toml", f"""edition = 3
-            daemon.http.address = "127.0.0.1:0"
+        daemon = self.enterContext(Daemon(BUILD, {"bank": f"""edition = 3
             source = {{ plugin = "postgres_cdc_source", url = "{self.url}", snapshot_only = true, jobs = 1, snapshot_rows_per_second = 20000 }}
             sinks.mirror = {{ plugin = "postgres_sink", url = "{self.target.url}" }}
-            sinks.lines = {{ plugin = "file_sink", path = "bank.jsonl" }}""")
-        process = self.stall(self.run_job)
+            sinks.lines = {{ plugin = "file_sink", path = "../bank.jsonl" }}"""}))
+        process = self.stall(lambda: daemon.spawn("--until-drained", "--strict"))
         self.transfer()
-        self.assertRegex(self.finish(self.cut(process), 1)[1], r"snapshot.restarted: .* output of bank_lines\W")
+        self.assertEqual(self.cut(process).wait(240), 1, daemon.log_tail())
+        self.assertRegex(daemon.log(), r"snapshot.restarted: .* output of bank_lines\W")
         self.assertEqual(self.target.sql("SELECT (SELECT sum(balance) FROM checking) + (SELECT sum(balance) FROM savings)"), str(TOTAL))
-        for file in self.root.glob("bank.jsonl*"):
+        for file in daemon.root.glob("bank.jsonl*"):
             file.unlink()
-        self.finish(self.run_job("--fresh"))
-        self.assertEqual((self.root / "bank.jsonl").read_text().count("x" * NOTE_BYTES), NOTES)
+        daemon.cli("run", "--until-drained", "--strict", "--fresh")
+        self.assertEqual(daemon.read("bank.jsonl").count("x" * NOTE_BYTES), NOTES)
 
 
 class QuietPostgres(Postgres):
