@@ -231,9 +231,9 @@ void Reader::on_read(Result<node::ReadOutcome> outcome) {
   if (!machine.is_up()) return;
   const auto result = outcome ? client::to_read_result({.from = position_}, *std::move(outcome), decoder_) : fail(outcome.error());
   if (!result) {
-    const bool is_trimmed = result.error().is(node::Errc::kOutOfRange) && position_ < machine.state()->floor_offset();
+    const bool is_trimmed = result.error().is(node::Errc::kOutOfRange) && position_ < machine.first_offset();
     if (!is_trimmed) return scene.violate(Violation::Kind::kUnexpected, result.error().to_string());
-    position_ = machine.state()->floor_offset();
+    position_ = machine.first_offset();
     return;
   }
   // A power loss may take an unsynced trim or plain record.

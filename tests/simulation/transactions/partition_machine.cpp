@@ -116,6 +116,7 @@ void PartitionMachine::trim() {
   const Offset end = state()->records_end();
   const Offset floor = end - std::min(scene_.random.below(scene_.chance(40) ? 2 : 40), end - state()->floor_offset());
   if (floor > state()->stable_offset()) scene_.count("trims into an open transaction");
+  trimmed_to_ = std::max(trimmed_to_, floor);
   host()->propose(partition::Trim{floor}, [](const Result<node::PartitionView>&) {});
 }
 

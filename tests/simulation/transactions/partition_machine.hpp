@@ -27,6 +27,10 @@ class PartitionMachine {
   [[nodiscard]] const SimStorage& disk() const { return disk_; }
   [[nodiscard]] bool syncs_everything() const { return topic_.enforce_fsync; }
   [[nodiscard]] std::uint64_t power_losses() const { return power_losses_; }
+  // The floor, or the start of the log if a power loss has taken an unsynced trim whose segments are already deleted.
+  [[nodiscard]] Offset first_offset() const {
+    return std::max(state()->floor_offset(), std::min(host_->inspect()->first_offset, trimmed_to_));
+  }
   [[nodiscard]] static log::LogOptions log_at(std::string directory);
 
   // Kills the process or cuts the power, now or in the middle of one of the next disk operations.
@@ -55,6 +59,7 @@ class PartitionMachine {
   std::unique_ptr<node::PartitionHost> host_;
   std::uint64_t stops_ = 0;
   std::uint64_t power_losses_ = 0;
+  Offset trimmed_to_;
   bool is_disk_running_ = false;
 };
 
