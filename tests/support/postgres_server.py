@@ -16,6 +16,7 @@ from typing import Self
 
 from tests.support.certificates import write_certificate
 from tests.support.ports import reserve_port
+from tests.support.postgres_client import NeedsPsql, run_script
 from tests.support.waiting import wait_for
 
 DEBIAN = max((int(path.parents[1].name) for path in Path("/usr/lib/postgresql").glob("*/bin/postgres")), default=0)
@@ -109,6 +110,13 @@ class Postgres:
         return done.stdout.strip()
 
     def sql(self, database: str, script: str) -> str:
+        """Runs a psql script in a new session. Rows are lines with `|` between the values, and NULL is empty."""
+        try:
+            return run_script(self.env, database, script)
+        except NeedsPsql:
+            return self.psql(database, script)
+
+    def psql(self, database: str, script: str) -> str:
         return self.run("psql", "-XAtq", "-v", "ON_ERROR_STOP=1", database, stdin=script)
 
     def uri(self, database: str) -> str:
