@@ -1,243 +1,112 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Selects and runs the suites of suites.toml. Run it from the root of the repository."""
-import argparse
+"""Expands the suites of suites.toml into checks."""
 import fnmatch
-import json
-import os
-import random
 import re
 import shlex
-import subprocess
-import sys
-import tempfile
-import time
 import tomllib
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import NamedTuple
-from xml.etree import ElementTree
 
-from changes import BuildGraph, changed_files, component, output_of, with_imports
+import programs
+from changes import Inputs, plugin_folders, with_imports
+from ctest import Test, registered_tests
 
-DAEMON = ["sluice", "sluice-plugin-host", "sluice-jq"]
-# Files outside the components that decide how every suite is built or run.
-COMMON_PATHS = [".ci", "cmake", "CMakeLists.txt", "CMakePresets.json", "VERSION", "scripts/setup.sh", "scripts/lib/stages.sh",
-                "core/CMakeLists.txt", "runtime/CMakeLists.txt", "connectors/CMakeLists.txt", "connectors/lib/CMakeLists.txt",
-                "tests/CMakeLists.txt", "tests/python_tests.cmake", "tests/servers/CMakeLists.txt"]
-SANITIZED_SLOWDOWN = 3
-SANITIZED_BUILD_MINUTES = 12
-COMMAND_TIMEOUT_SECONDS = 3000
-TIMEOUT_MARGIN = 3
-# Server tests mostly wait, so the pool runs two more than there are processors.
-POOL_SIZE = (os.cpu_count() or 1) + 2
-# A suite's few long tests leave about half of the pool to other suites.
-POOL_OVERLAP = 2
-UNIT_TEST_STAGE = "sanitized_others"
-NOT_STARTED = 199  # no test or wrapper exits with this code
+DEFAULT_PRESET = "release"
+PYTHON_TESTS = ("-L", "^(suite|python|job)$")
+TEST_KIT = "tests/support"
+FUZZ_SECONDS = 10
+
+
+@dataclass(frozen=True)
+class Check:
+    name: str
+    suite: str = ""
+    inputs: Inputs = field(default_factory=Inputs)
+    preset: str = ""  # empty if the check needs no build
+    targets: tuple[str, ...] = ()
+    setup: tuple[str, ...] = ()
+    command: Test | None = None  # None for a CTest test, whose command comes from the preset's build
+    slots: int = 1  # its share of the pool, which has two slots for each processor
+    is_serial: bool = False  # never runs beside another serial check
+    is_mutation: bool = False
 
 
 @dataclass
 class Suite:
     """suites.toml describes the fields."""
-    paths: list[str]
-    core: list[str]
-    long: list[str] = field(default_factory=list)
-    minutes: int = 0
-    core_minutes: int = 2
+    checks: list[str]
     plugins: list[str] = field(default_factory=list)
-    programs: list[str] = field(default_factory=list)
+    paths: list[str] = field(default_factory=list)
+    targets: list[str] = field(default_factory=list)
     setup: list[str] = field(default_factory=list)
-    long_setup: list[str] = field(default_factory=list)
 
-    def own_paths(self) -> list[str]:
-        return self.paths + re.findall(r"\S+/install\.sh", " ".join(self.setup + self.long_setup))
-
-    def checks(self, part: str) -> list[str]:
-        if part == "sanitized":  # commands name the release build, and the long part repeats selected cases
-            return [check for check in self.core + self.long if " " not in check]
-        return self.core if part == "core" else self.long
-
-    def sanitized_minutes(self) -> int:
-        return SANITIZED_BUILD_MINUTES + (self.core_minutes + self.minutes) * SANITIZED_SLOWDOWN
-
-    def pool_minutes(self) -> int:
-        """The time that the long part adds to the pool. A command runs alone."""
-        return self.minutes if any(check.startswith("$") for check in self.long) else -(-self.minutes // POOL_OVERLAP)
+    def patterns(self) -> set[str]:
+        installers = re.findall(r"\S+/install[\w-]*\.sh", " ".join(self.setup))
+        return {*self.paths, *installers, *(str(folder) for plugin in self.plugins for folder in plugin_folders(plugin))}
 
 
-class Step(NamedTuple):
-    name: str
-    minutes: int
-    pool_minutes: int = 0  # 0 if the step does not run in the pool
+def module_inputs(command: list[str]) -> Inputs:
+    """A Python test depends on its module, on the imported modules outside the test kit, and on the other files in its folder."""
+    if "-m" not in command:
+        return Inputs()
+    module = Path(*command[command.index("-m") + 1].split(".")).with_suffix(".py")
+    files = {module} | {file for file in with_imports(module) if not file.is_relative_to(TEST_KIT)}
+    return Inputs(frozenset(files), frozenset({str(module.parent)} - {TEST_KIT, "tests/servers"}))
 
 
-class Test(NamedTuple):
-    command: list[str]
-    directory: str
-    timeout: float
-    alone: bool = False
+class Catalogue:
+    """The things that an entry of `checks` can name, according to a configured build of any preset."""
+
+    def __init__(self, build: Path) -> None:
+        self.tests = registered_tests(build, *PYTHON_TESTS)
+        self.programs = programs.test_programs(build)
+
+    def candidates(self, preset: str, pattern: str) -> list[Check]:
+        if preset == "fuzz":
+            return [Check(name, inputs=inputs, targets=(name,), command=Test(["scripts/fuzz.sh", str(FUZZ_SECONDS), name]), slots=2)
+                    for name, inputs in programs.fuzzers().items()]
+        if preset == "mutation":
+            return [mutation_check(name, inputs) for name, inputs in programs.mutations().items()]
+        if "." not in pattern:
+            options = ["--label-exclude", "^sweep$", "--output-on-failure", "--no-tests=error"]
+            return [Check(name, inputs=inputs, targets=(name,), command=Test(["ctest", "--test-dir", f"build/{preset}/programs/{name}", *options]))
+                    for name, inputs in self.programs.items()]
+        names = [name for name in fnmatch.filter(self.tests, pattern) if name.endswith(".quick") == pattern.endswith(".quick")]
+        return [Check(name, inputs=module_inputs(self.tests[name].command), targets=("product", "test_helpers")) for name in names]
+
+    def expand(self, entry: str) -> list[Check]:
+        prefix, text = re.findall(r"^(\w+: )?(.*)", entry)[0]
+        preset = prefix.removesuffix(": ") or DEFAULT_PRESET
+        if text.startswith("$ "):
+            words = shlex.split(text)[1:]
+            targets = ("product", "test_helpers") if preset == DEFAULT_PRESET else ()
+            return [Check(entry, "", module_inputs(words), preset, targets, command=Test(["env", *words]), slots=2, is_serial=True)]
+        found = [replace(check, name=prefix + check.name, preset=preset) for check in self.candidates(preset, text) if fnmatch.fnmatch(check.name, text)]
+        if not found:
+            raise SystemExit(f"ci: nothing matches the check '{entry}' of .ci/suites.toml")
+        return found
 
 
-def load() -> tuple[dict[str, Suite], dict[str, int]]:
-    tables = tomllib.loads(Path(".ci/suites.toml").read_text())
-    stages = tables.pop("rotating_stages")
-    return {name: Suite(**table) for name, table in tables.items()}, stages
-
-
-def matching(files: Iterable[Path], patterns: list[str]) -> set[Path]:
-    """A Markdown file matches only a pattern that names it."""
-    names = [str(file) for file in files]
-    return {Path(name) for pattern in patterns for name in fnmatch.filter(names, pattern) + fnmatch.filter(names, f"{pattern}/*")
-            if pattern.endswith(".md") or not name.endswith(".md")}
-
-
-def touched(suites: dict[str, Suite], files: set[Path], graph: BuildGraph) -> dict[str, bool]:
-    """Maps each suite that depends on the files to whether they are its own subject, and not only parts of the daemon or the test kit."""
-    changed = files | ({component(file) for file in files if file.suffix != ".md"} - {Path()})
-    everything = matching(files, COMMON_PATHS) or changed & graph.dependencies(DAEMON)
-    result = {}
-    for name, suite in suites.items():
-        if matching(files, suite.own_paths()) or changed & graph.dependencies(suite.plugins):
-            result[name] = True
-        elif everything or files & with_imports(matching(graph.tracked, suite.paths)):
-            result[name] = False
-    return result
-
-
-def rotation(suites: dict[str, Suite], stages: dict[str, int], subjects: set[str], seed: str) -> list[Step]:
-    """Orders the optional steps. One step of each kind comes first, so that no kind starves."""
-    chance = random.Random(seed)
-    sanitized = chance.choice([name for name, suite in suites.items() if suite.checks("sanitized")])
-    long = {name: Step(f"{name}:long", suite.minutes, suite.pool_minutes()) for name, suite in suites.items() if suite.long}
-    kinds = [[step for name, step in long.items() if name in subjects],
-             [Step(UNIT_TEST_STAGE, stages[UNIT_TEST_STAGE])],
-             [*(Step(name, minutes) for name, minutes in stages.items() if name != UNIT_TEST_STAGE),
-              Step(f"{sanitized}:sanitized", suites[sanitized].sanitized_minutes())],
-             [step for name, step in long.items() if name not in subjects]]
-    for steps in kinds:
-        chance.shuffle(steps)
-    first = [step for steps in kinds for step in steps[:1]]
-    chance.shuffle(first)
-    return first + [step for steps in kinds for step in steps[1:]]
-
-
-def quoted(*words: object) -> str:
-    return " ".join(f"[==[{word}]==]" for word in words)
-
-
-def registered_tests(build: Path, *selection: str) -> dict[str, Test]:
-    with tempfile.TemporaryDirectory() as folder:  # CTest overwrites the log in its directory, where another run may be writing
-        Path(folder, "CTestTestfile.cmake").write_text(f"subdirs({quoted(build.resolve())})")
-        listing = json.loads(output_of("env", "-C", folder, "ctest", "--show-only=json-v1", *selection))
-    tests = {}
-    for test in listing["tests"]:
-        properties = {entry["name"]: entry["value"] for entry in test["properties"]}
-        tests[test["name"]] = Test(test.get("command", []), properties["WORKING_DIRECTORY"], properties.get("TIMEOUT", COMMAND_TIMEOUT_SECONDS))
-    return tests
-
-
-def resolve(check: str, registered: dict[str, Test]) -> dict[str, Test]:
-    pattern, *arguments = shlex.split(check)
-    if pattern == "$":
-        return {shlex.join(arguments): Test(["env", *arguments], os.getcwd(), COMMAND_TIMEOUT_SECONDS, alone=True)}
-    found = {f"{name}.selected" if arguments else name: test._replace(command=test.command + arguments)
-             for name, test in registered.items() if fnmatch.fnmatch(name, pattern)}
-    if not found:
-        raise SystemExit(f"suites: no test matches {pattern}")
-    return found
-
-
-def narrow_margins(tests: dict[str, Test], results: Path) -> list[str]:
-    """Describes each test in CTest's JUnit file that would time out on a machine TIMEOUT_MARGIN times as slow."""
-    times = [(case.attrib["name"], float(case.attrib["time"])) for case in ElementTree.parse(results).iterfind("testcase")]
-    # The name of a parameterised test can contain an address, which changes when the tests are listed again.
-    return [f"{name}: {seconds:.0f} of {tests[name].timeout:.0f} s" for name, seconds in times
-            if name in tests and seconds * TIMEOUT_MARGIN > tests[name].timeout]
-
-
-def print_margins(tests: dict[str, Test], results: Path) -> None:
-    narrow = narrow_margins(tests, results)
-    print(f"--- tests that used over 1/{TIMEOUT_MARGIN} of their timeout: {len(narrow)}", *narrow, sep="\n", flush=True)
-
-
-def declaration(name: str, test: Test, deadline: float | None) -> str:
-    """CTest starts the highest cost first. A test that runs alone gets it, because it would otherwise wait until the deadline has passed."""
-    command, properties = test.command, f"WORKING_DIRECTORY {quoted(test.directory)} TIMEOUT {test.timeout} RUN_SERIAL {test.alone}"
-    if deadline is not None:
-        command = ["sh", "-c", f'[ "$(date +%s)" -lt {deadline:.0f} ] || exit {NOT_STARTED}\nexec "$@"', "sh", *command]
-        properties += f" SKIP_RETURN_CODE {NOT_STARTED} COST {2 if test.alone else 1}"
-    return f"add_test({quoted(name, *command)})\nset_tests_properties({quoted(name)} PROPERTIES {properties})\n"
-
-
-def run_tests(tests: dict[str, Test], folder: Path, parallel: int = POOL_SIZE, deadline: float | None = None) -> int:
-    """Runs the tests as one CTest project. No test starts after the deadline, a Unix time; CTest lists those as not run."""
-    folder.mkdir(parents=True, exist_ok=True)
-    (folder / "CTestTestfile.cmake").write_text("".join(declaration(name, test, deadline) for name, test in tests.items()))
-    results = folder.resolve() / "results.xml"
-    results.unlink(missing_ok=True)
-    status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str(parallel), "--output-on-failure", "--no-tests=error",
-                              "--output-junit", results, "--test-output-truncation", "head"])
-    if results.exists():
-        print_margins(tests, results)
-    if status != 0:
-        subprocess.call(["scripts/lib/failed_tests.py", results])
-    return status
-
-
-def set_up(suites: list[Suite], part: str, deadline: float | None) -> None:
-    for command in dict.fromkeys(command for suite in suites for command in suite.setup + (suite.long_setup if part != "core" else [])):
-        if deadline is not None and time.time() >= deadline:
-            return  # no test will start
-        subprocess.run(command, shell=True, check=True)
-
-
-def main() -> int:
-    suites, stages = load()
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", type=Path, default=Path("build/release"), help="a build of the target `product`")
-    commands = parser.add_subparsers(dest="command", required=True)
-    commands.add_parser("steps", help="print every SUITE:PART")
-    for command, text in (("touched", "the suites that depend on the files"), ("subjects", "those whose own plugins or paths they are"),
-                          ("rotation", "the optional steps in order, each with its minutes alone and in the pool")):
-        commands.add_parser(command, help=f"print {text}").add_argument("files", nargs="*", type=Path, help="default: the changed files")
-    commands.add_parser("programs", help="print the test programs that the suites' long parts need").add_argument("suites", nargs="+", choices=suites)
-    commands.add_parser("margins", help="print the tests in a JUnit file that came near their timeout").add_argument("results", type=Path)
-    run = commands.add_parser("run", help="run one part of these suites, in one pool")
-    run.add_argument("--start-within", type=int, metavar="SECONDS", help="leave out the tests that cannot start in this time")
-    parts = ("core", "long", "sanitized")
-    run.add_argument("part", choices=parts)
-    run.add_argument("suites", nargs="+", choices=suites)
-    arguments = parser.parse_args()
-
-    if arguments.command == "run":
-        deadline = None if arguments.start_within is None else int(time.time()) + arguments.start_within
-        chosen = [suites[name] for name in arguments.suites]
-        if deadline is not None and arguments.part == "core":
-            random.Random(os.environ.get("SLUICE_TEST_SEED", "")).shuffle(chosen)  # other commits leave out other suites
-        set_up(chosen, arguments.part, deadline)
-        registered = registered_tests(arguments.build, "-LE", "^job$")  # a quick job repeats one case of another test
-        tests = {name: test for suite in chosen for check in suite.checks(arguments.part) for name, test in resolve(check, registered).items()}
-        return run_tests(tests, arguments.build / "suites" / arguments.part, deadline=deadline)
-    if arguments.command == "steps":
-        print(*(f"{name}:{part}" for name, suite in suites.items() for part in parts if suite.checks(part)))
-    elif arguments.command == "margins":
-        print_margins(registered_tests(arguments.build), arguments.results)
-    elif arguments.command == "programs":
-        print(*sorted({program for name in arguments.suites for program in suites[name].programs}))
+def mutation_check(name: str, inputs: Inputs) -> Check:
+    if name.startswith(programs.REPLICATION):
+        script, target, inputs = "scripts/replication_mutations.py", "sluice-sim", replace(inputs, patterns=frozenset({"tests/simulation/vsr"}))
     else:
-        selected = touched(suites, set(arguments.files) or changed_files(), BuildGraph(arguments.build))
-        subjects = [name for name, own in selected.items() if own]
-        if arguments.command == "touched":
-            print(*selected)
-        elif arguments.command == "subjects":
-            print(*subjects)
-        else:
-            for step in rotation(suites, stages, set(subjects), os.environ.get("SLUICE_TEST_SEED", "")):
-                print(*step)
-    return 0
+        script, target = "scripts/mutations.py", "mutations"
+    return Check(name, inputs=inputs, targets=(target,), command=Test([script, "--only", name]), slots=2, is_mutation=True)
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+def load_suites() -> dict[str, Suite]:
+    return {name: Suite(**table) for name, table in tomllib.loads(Path(".ci/suites.toml").read_text()).items()}
+
+
+def load_checks(build: Path) -> list[Check]:
+    catalogue = Catalogue(build)
+    checks: dict[str, Check] = {}
+    for name, suite in load_suites().items():
+        patterns = suite.patterns()
+        for check in (check for entry in suite.checks for check in catalogue.expand(entry)):
+            if check.name in checks:
+                raise SystemExit(f"ci: .ci/suites.toml lists {check.name} twice, in {checks[check.name].suite} and {name}")
+            checks[check.name] = replace(check, suite=name, inputs=replace(check.inputs, patterns=check.inputs.patterns | patterns),
+                                         targets=(*check.targets, *suite.targets), setup=tuple(suite.setup))
+    return list(checks.values())

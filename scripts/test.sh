@@ -15,7 +15,7 @@ case "$*" in
   *) echo "usage: scripts/test.sh [--all]" >&2; exit 2 ;;
 esac
 
-seed_from_commit
+fix_seed
 stage setup scripts/setup.sh
 for installer in "${installers[@]}"; do stage "$installer" bash "$installer"; done
 stage "$preset build" build_preset "$preset" "${targets[@]}"

@@ -8,7 +8,7 @@ run_tests() {
   local results=$PWD/$2/Testing/results.xml status=0 total skipped floor
   rm -f "$results"
   ctest "${@:3}" --output-junit "$results" --test-output-truncation head || status=$?
-  if [ -f "$results" ]; then .ci/suites.py --build "$2" margins "$results" || return; fi
+  if [ -f "$results" ]; then .ci/ctest.py "$2" "$results" || return; fi
   if [ "$status" -ne 0 ]; then
     if [ -f "$results" ]; then scripts/lib/failed_tests.py "$results"; fi
     return "$status"

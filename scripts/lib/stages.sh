@@ -25,11 +25,9 @@ build_preset() {
   # .ci/run may be building this preset in the background.
   (flock 9 && cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@") 9>"build/$preset.lock"
 }
-# seed_from_commit: gives the random tests a seed that changes with each commit, unless SLUICE_TEST_SEED is set.
-seed_from_commit() {
-  local commit
-  commit=$(git rev-parse HEAD 2>/dev/null) || commit=1
-  export SLUICE_TEST_SEED=${SLUICE_TEST_SEED:-$((16#${commit:0:7}))}
+# fix_seed: gives the random tests the same seed on every commit, unless SLUICE_TEST_SEED is set. CI's queue tries new seeds.
+fix_seed() {
+  export SLUICE_TEST_SEED=${SLUICE_TEST_SEED:-1}
   export GTEST_RANDOM_SEED=$((SLUICE_TEST_SEED % 99999 + 1))
   echo "SLUICE_TEST_SEED=$SLUICE_TEST_SEED"
 }

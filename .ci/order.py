@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decides which checks are due, and the order in which checks run."""
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import IntEnum
+from functools import cache
+from pathlib import Path
+
+from changes import Change, changed_files, output_of
+from record import History
+from suites import Check
+
+VERSION = Path("VERSION")  # changes when work on the next release starts
+
+
+class State(IntEnum):
+    FAILED = 0
+    CHANGED = 1  # its own files have changed since its last pass
+    UNTESTED = 2  # it has not passed since the previous release
+    PASSED = 3
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A check in the queue."""
+    check: Check
+    state: State
+    history: History
+
+    @property
+    def is_due(self) -> bool:
+        return self.state != State.PASSED
+
+    @property
+    def seconds(self) -> int | None:
+        return self.history.last_pass.seconds if self.history.last_pass else None
+
+
+def queue(checks: Iterable[Check], histories: dict[str, History]) -> list[Entry]:
+    """Orders the checks by their state, and then by the time of their last pass."""
+    version_start = output_of("git", "log", "-1", "--format=%H", "--", VERSION).strip()
+
+    @cache
+    def change_since(commit: str) -> Change:
+        return Change(changed_files(commit))
+
+    def state_of(check: Check, history: History) -> State:
+        if history.failure:
+            return State.FAILED
+        passed = history.last_pass
+        change = change_since(passed.commit if passed else version_start)
+        if change.touches(check.inputs) or (passed and Path(passed.detector) in change.files):
+            return State.CHANGED
+        return State.UNTESTED if not passed or (VERSION in change.files and not check.is_mutation) else State.PASSED
+
+    known = [(check, histories.get(check.name, History())) for check in checks]
+    entries = [Entry(check, state_of(check, history), history) for check, history in known]
+    return sorted(entries, key=lambda entry: (entry.state, entry.history.last_pass.time if entry.history.last_pass else ""))
