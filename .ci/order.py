@@ -6,6 +6,7 @@ from enum import IntEnum
 from functools import cache
 from pathlib import Path
 
+import record
 from changes import Change, changed_files, output_of
 from record import History
 from suites import Check
@@ -49,10 +50,17 @@ def queue(checks: Iterable[Check], histories: dict[str, History]) -> list[Entry]
             return State.FAILED
         passed = history.last_pass
         change = change_since(passed.commit if passed else version_start)
-        if change.touches(check.inputs) or (passed and Path(passed.detector) in change.files):
+        if change.touches(check.inputs) or (passed and passed.detector and change.matches(passed.detector)):
             return State.CHANGED
         return State.UNTESTED if not passed or (VERSION in change.files and not check.is_mutation) else State.PASSED
 
     known = [(check, histories.get(check.name, History())) for check in checks]
     entries = [Entry(check, state_of(check, history), history) for check, history in known]
     return sorted(entries, key=lambda entry: (entry.state, entry.history.last_pass.time if entry.history.last_pass else ""))
+
+
+def release_blockers(checks: Iterable[Check]) -> list[str]:
+    """The checks that are due by the tracked record, unless the changelog calls the current version unreleased."""
+    if f"\n## {VERSION.read_text().strip()} (unreleased)\n" in Path("CHANGELOG.md").read_text():
+        return []
+    return [entry.check.name for entry in queue(checks, record.histories([record.TRACKED])) if entry.is_due]

@@ -17,7 +17,7 @@ import record
 from ctest import Test, registered_tests
 from order import Entry
 from processes import Stopped, succeeds
-from suites import PYTHON_TESTS, Check
+from suites import NAMED_TESTS, Check
 
 # Server tests mostly wait, so two of them share a processor.
 SLOTS = 2 * (os.cpu_count() or 1)
@@ -86,7 +86,7 @@ class Pool:
         if check.command:
             return check.command
         if check.preset not in self.tests:
-            self.tests[check.preset] = registered_tests(Path("build", check.preset), *PYTHON_TESTS)
+            self.tests[check.preset] = registered_tests(Path("build", check.preset), *NAMED_TESTS)
         return self.tests[check.preset][check.name.removeprefix(f"{check.preset}: ")]
 
     def run_check(self, entry: Entry) -> record.Result | None:

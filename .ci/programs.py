@@ -32,27 +32,37 @@ def programs_for(folder: Path, programs: dict[str, set[Path]], visited: frozense
 
 
 def test_programs(build: Path) -> dict[str, Inputs]:
-    """A GoogleTest program depends on the components of its own sources, and on those that it tests. The build need only be configured."""
+    """A GoogleTest program depends on the code beside its sources, and on the components that it tests. The build need only be configured."""
     rows = [line.split("\t") for line in (build / "programs.tsv").read_text().splitlines()]
     sources = {name: {Path(os.path.relpath(file)) for file in files if file.endswith(".cpp")} for name, *files in rows}
-    components = {name: {component(file) for file in files} for name, files in sources.items()}
+    components: dict[str, set[Path]] = {name: set() for name in sources}
     for folder in {component(file) for file in includes() if file.parts[0] != "tests"}:
         for name in programs_for(folder, sources):
             components[name].add(folder)
-    return {name: Inputs(components=frozenset(folders)) for name, folders in components.items()}
+    own = {name: {file for folder in {source.parent for source in files} for file in folder.glob("*.[ch]pp")} for name, files in sources.items()}
+    return {name: Inputs(files=frozenset(own[name]), components=frozenset(components[name])) for name in sources}
+
+
+def fuzzed_paths(source: Path) -> set[str]:
+    """The folders of the included headers, also through helpers of tests. The SDK's sources lie apart from their headers."""
+    paths = set()
+    for header in includes().get(source, ()):
+        if "tests" in header.parts:
+            paths |= {str(header), *fuzzed_paths(header)}
+        elif header.is_relative_to("sdk/include"):
+            paths |= {str(header), f"sdk/src/*{header.stem}.cpp", f"sdk/src/{header.parent.name}"}
+        else:
+            paths.add(str(header.parent))
+    return paths
 
 
 def fuzzers() -> dict[str, Inputs]:
-    """A fuzzer depends on its own files, and on the folders of the headers that it includes. The SDK has separate folders for its sources."""
+    """A fuzzer depends on its own files, on the code that it includes, and on the paths that its CMake file names."""
     found = {}
     for source in sorted(Path("tests/fuzz").glob("*_fuzz.cpp")):
-        patterns = {f"tests/fuzz/{source.stem}.*", f"tests/fuzz/corpus/{source.stem}"}
-        for header in includes().get(source, ()):
-            if not header.is_relative_to("sdk/include"):
-                patterns.add(str(header.parent))
-            else:
-                patterns |= {str(header), f"sdk/src/*{header.stem}.cpp", f"sdk/src/{header.parent.name}"}
-        found[source.stem] = Inputs(patterns=frozenset(patterns))
+        definition = source.with_suffix(".cmake")
+        named = re.findall(r"CMAKE_SOURCE_DIR}/([\w./]+\w)", definition.read_text()) if definition.exists() else []
+        found[source.stem] = Inputs(patterns=frozenset({f"tests/fuzz/{source.stem}.*", f"tests/fuzz/corpus/{source.stem}", *named, *fuzzed_paths(source)}))
     return found
 
 

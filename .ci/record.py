@@ -9,7 +9,7 @@ from typing import NamedTuple
 from changes import changed_files, output_of
 
 TRACKED = Path(".ci/passed.tsv")
-HEADER = "# The last pass of each check, and any later failure. `.ci/run --record` writes this file.\n" \
+HEADER = "# The last pass of each check, and any failure whose seed has not passed since. `.ci/run --record` writes this file.\n" \
          "# check\tresult\tcommit\ttime\tseed\tseconds\tthe test that detects a mutation\n"
 COMMIT_DIGITS = 12
 
@@ -31,7 +31,7 @@ class Result(NamedTuple):
 class History:
     """What is known about one check."""
     last_pass: Result | None = None
-    failure: Result | None = None  # only if no pass has followed it
+    failure: Result | None = None  # until a later pass has the same seed
 
 
 def journal() -> Path:
@@ -66,9 +66,12 @@ def histories(files: Iterable[Path]) -> dict[str, History]:
     found: dict[str, History] = {}
     for result in sorted(results, key=lambda result: (depth[result.commit], result.time)):
         history = found.setdefault(result.check, History())
-        if result.passed:
-            history.last_pass = result
-        history.failure = None if result.passed else result
+        if not result.passed:
+            history.failure = result
+            continue
+        history.last_pass = result
+        if history.failure and history.failure.seed == result.seed:
+            history.failure = None
     return found
 
 

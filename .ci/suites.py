@@ -12,7 +12,7 @@ from changes import Inputs, plugin_folders, with_imports
 from ctest import Test, registered_tests
 
 DEFAULT_PRESET = "release"
-PYTHON_TESTS = ("-L", "^(suite|python|job)$")
+NAMED_TESTS = ("-L", "^(suite|python|job|offline)$")  # the CTest tests that exist before their programs are built
 TEST_KIT = "tests/support"
 FUZZ_SECONDS = 10
 
@@ -58,7 +58,7 @@ class Catalogue:
     """The things that an entry of `checks` can name, according to a configured build of any preset."""
 
     def __init__(self, build: Path) -> None:
-        self.tests = registered_tests(build, *PYTHON_TESTS)
+        self.tests = registered_tests(build, *NAMED_TESTS)
         self.programs = programs.test_programs(build)
 
     def candidates(self, preset: str, pattern: str) -> list[Check]:

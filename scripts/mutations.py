@@ -3,14 +3,16 @@
 """Breaks the rules of core/base/mutation.def one at a time and prints the test that each one trips.
 
     cmake --preset mutation && cmake --build --preset mutation --target mutations
-    scripts/mutations.py [--build DIR] [--only NAME...] [--rotate N] [--jobs N]
+    scripts/mutations.py [--build DIR] [--only NAME...] [--jobs N]
 
-All test binaries must first pass without a mutation. For each mutation they then run, fastest first, until a test fails or times out.
+For each mutation the test binaries run until a test fails or times out, starting with the unit tests of the mutation's folder.
+A binary must first pass without a mutation; the build directory remembers that until the binary changes.
 The exit code is 1 if no test detects a mutation.
 """
 import argparse
 import collections
 import concurrent.futures
+import fcntl
 import glob
 import os
 import re
@@ -20,7 +22,7 @@ import sys
 import tempfile
 import time
 
-from lib import mutation_rules
+from lib import kept, mutation_rules
 
 BINARIES = ["unit_core_*", "simulation_*"]  # in DIR/bin: what the target `mutations` builds
 BASELINE_SECONDS_MAX = 600
@@ -64,24 +66,46 @@ def said_by(result):
     return said.group(0) if said else result.output[-4000:]
 
 
-def baseline(build):
-    """Seconds per binary, shortest first; the processor is theirs alone."""
-    seconds = {}
-    for binary in sorted(os.path.basename(path) for pattern in BINARIES for path in glob.glob(os.path.join(build, "bin", pattern))):
+def usual_seconds(build, binary):
+    """The duration of the binary's tests without a mutation, when they must pass."""
+    def measure():
         result = run(build, binary, None, BASELINE_SECONDS_MAX)
         if result.status != "passed":
             print(said_by(result), file=sys.stderr)
             sys.exit(f"mutations: {binary} fails without any mutation ({result.status} {result.test})")
-        seconds[binary] = result.seconds
-    if not seconds:
+        return result.seconds
+
+    path = os.path.join(build, f"{binary}.baseline")
+    with open(f"{path}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return kept.Kept(path, os.path.join(build, "bin", binary)).get("seconds", measure)
+
+
+def files_with(pattern, *folders):
+    command = ["git", "-C", mutation_rules.ROOT, "grep", "-lE", pattern, "--", *folders]
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True).stdout.split()
+
+
+def binaries_for(build, rule):
+    """The unit tests of the rule's own folders, then the other unit tests, then the simulations."""
+    names = [os.path.basename(path) for pattern in BINARIES for path in sorted(glob.glob(os.path.join(build, "bin", pattern)))]
+    if not names:
         sys.exit(f"mutations: no tests in {build}/bin: cmake --preset mutation && cmake --build --preset mutation --target mutations")
-    return dict(sorted(seconds.items(), key=lambda item: item[1]))
+    own = {f"unit_core_{file.split('/')[1]}" for file in files_with(rf"SLUICE_MUTATED\({rule.name}\)", "core")}
+    return sorted(names, key=lambda name: name not in own)
 
 
-def trip(build, seconds, rule):
+def source_of(test):
+    """The file that defines a test such as Suite.Name or Prefix/Suite.Name/0, or else the folder of all tests."""
+    suite, _, name = test.partition(".")
+    files = files_with(rf"TEST(_F|_P)?\(({suite.replace('/', '|')}), *{name.split('/')[0]}\)", "tests")
+    return files[0] if files else "tests"
+
+
+def trip(build, rule):
     """The outcome of the first binary that notices, with its name; None for a survivor."""
-    for binary, usual in seconds.items():
-        result = run(build, binary, rule, max(TIMEOUT_SECONDS_MIN, TIMEOUT_FACTOR * usual))
+    for binary in binaries_for(build, rule):
+        result = run(build, binary, rule, max(TIMEOUT_SECONDS_MIN, TIMEOUT_FACTOR * usual_seconds(build, binary)))
         if result.status != "passed":
             return binary, result
     return None
@@ -93,11 +117,9 @@ def main():
     arguments = parser.parse_args()
     build = os.path.abspath(arguments.build)
     chosen = mutation_rules.choose(mutation_rules.read_rules(replication=False), arguments)
-    seconds = baseline(build)
-    print("mutations: baseline: " + ", ".join(f"{binary} {took:.1f} s" for binary, took in seconds.items()), flush=True)
     survivors = []
     with concurrent.futures.ThreadPoolExecutor(arguments.jobs) as pool:
-        for rule, tripped in zip(chosen, pool.map(lambda rule: trip(build, seconds, rule), chosen)):
+        for rule, tripped in zip(chosen, pool.map(lambda rule: trip(build, rule), chosen)):
             if tripped is None:
                 survivors.append(rule)
                 print(f"SURVIVES {rule.name}: no test detects it  ({rule.sentence})", flush=True)
@@ -108,6 +130,7 @@ def main():
                 sys.exit(f"mutations: {binary} did not reach its first test with {rule.name}; is {build} up to date?")
             note = ", timed out" if result.status == "timeout" else ""
             print(f"{rule.name}: {result.test}{note}  ({rule.sentence})", flush=True)
+            print(f"detected by {source_of(result.test)}", flush=True)  # .ci/run repeats the mutation when this file changes
     print(f"mutations: {len(chosen)} rules broken, {len(survivors)} survivors")
     return 1 if survivors else 0
 

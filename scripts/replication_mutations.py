@@ -3,7 +3,7 @@
 """Breaks the rules of replication one at a time and counts the seeds until the simulator finds each.
 
     cmake --preset mutation && cmake --build --preset mutation --target sluice-sim
-    scripts/replication_mutations.py [--build DIR] [--only NAME...] [--rotate N] [--keep FILE] [--write]
+    scripts/replication_mutations.py [--build DIR] [--only NAME...] [--keep FILE] [--write]
 
 Each search runs from several starting seeds. The exit code is 1 if any search fails or the median exceeds 500 seeds.
 """
@@ -103,8 +103,8 @@ def main():
             rows.append(text)
             print(text if good else f"SURVIVES {text}", flush=True)
     if arguments.write:
-        if arguments.only or arguments.rotate:
-            sys.exit("replication_mutations: --write cannot be combined with --only or --rotate")
+        if arguments.only:
+            sys.exit("replication_mutations: --write cannot be combined with --only")
         with open(TABLE, "w", encoding="utf-8") as table:
             table.write(HEAD.format(places=len(FIRST_SEEDS), seeds=SEEDS_MAX) + "\n".join(rows) + "\n")
     print(f"replication_mutations: {len(chosen)} rules broken, {survivors} survivors")

@@ -43,7 +43,7 @@ function(sluice_python_test name file)
   endforeach()
 endfunction()
 
-# `test_helpers` builds the plugins and programs that the suites' cores need. `suite_programs` adds those that only long parts need.
+# `test_helpers` builds the plugins and programs that most suites need. `suite_programs` adds those that a suite lists in its `targets`.
 add_custom_target(test_helpers)
 add_custom_target(suite_programs)
 add_dependencies(suite_programs test_helpers)

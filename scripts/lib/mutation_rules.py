@@ -3,7 +3,6 @@
 import collections
 import os
 import re
-import subprocess
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -33,20 +32,16 @@ def read_rules(replication):
 def add_options(parser):
     parser.add_argument("--build", default=os.path.join(ROOT, "build/mutation"))
     parser.add_argument("--only", nargs="+", metavar="NAME", help="run only these mutations")
-    parser.add_argument("--rotate", type=int, metavar="N", help="run N mutations, chosen by the commit hash")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="mutations to run in parallel")
 
 
 def choose(rules, arguments):
-    """What --only and --rotate leave of them."""
+    """What --only leaves of them."""
     if arguments.only:
         unknown = set(arguments.only) - {rule.name for rule in rules}
         if unknown:
             sys.exit(f"mutations: core/base/mutation.def has no {', '.join(sorted(unknown))} for this script")
         return [rule for rule in rules if rule.name in arguments.only]
-    if arguments.rotate:
-        first = int(subprocess.check_output(["git", "-C", ROOT, "rev-parse", "HEAD"]), 16) * arguments.rotate
-        return [rules[(first + i) % len(rules)] for i in range(min(arguments.rotate, len(rules)))]
     return rules
 
 

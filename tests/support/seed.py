@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The seed of the random tests. scripts/test.sh and CI derive SLUICE_TEST_SEED from the commit."""
+"""The seed of the random tests. scripts/test.sh fixes SLUICE_TEST_SEED, and CI's queue chooses new values."""
 import os
 import random
 

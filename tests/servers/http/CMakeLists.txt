@@ -15,6 +15,6 @@ sluice_use_pch(http_connectors_test sluice_test_pch)
 
 # The adapters run the suites that need a server.
 add_test(NAME HttpConnectors.offline COMMAND http_connectors_test --gtest_filter=-*Clickhouse*:*Elasticsearch*:*Influxdb*)
-set_tests_properties(HttpConnectors.offline PROPERTIES LABELS integration TIMEOUT 900)
+set_tests_properties(HttpConnectors.offline PROPERTIES LABELS "integration;offline" TIMEOUT 900)
 sluice_catalogue_test()
 sluice_python_test(HttpConnectors.recipes recipes_test.py)

@@ -16,4 +16,4 @@ sluice_use_pch(queue_connectors_test sluice_test_pch)
 
 # The adapter of each system runs the other cases against its server.
 add_test(NAME Queues.offline COMMAND queue_connectors_test --gtest_filter=Offline.*)
-set_tests_properties(Queues.offline PROPERTIES LABELS integration TIMEOUT 360)
+set_tests_properties(Queues.offline PROPERTIES LABELS "integration;offline" TIMEOUT 360)

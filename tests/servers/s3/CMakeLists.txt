@@ -5,7 +5,7 @@ foreach(name sink source)
   target_link_libraries(s3_${name}_test PRIVATE s3_${name}_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
   sluice_use_pch(s3_${name}_test sluice_test_pch)
   add_test(NAME S3.${name}_offline COMMAND s3_${name}_test --gtest_filter=*Offline*)
-  set_tests_properties(S3.${name}_offline PROPERTIES LABELS integration)
+  set_tests_properties(S3.${name}_offline PROPERTIES LABELS "integration;offline")
 endforeach()
 target_sources(s3_source_test PRIVATE discovery_test.cpp)
 

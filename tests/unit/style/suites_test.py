@@ -1,128 +1,94 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Checks how CI selects its suites. Usage: suites_test.py BUILD_DIRECTORY, from the root of the repository, with .ci in PYTHONPATH."""
-import contextlib
-import os
+"""Checks which files make which checks due. Usage: suites_test.py BUILD_DIRECTORY, from the root of the repository, with .ci in PYTHONPATH."""
 import re
-import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
-from unittest import mock
 
 import changes
-import sanitized
+import ctest
 import suites
 
 BUILD = Path(sys.argv[1])
-SUITES, STAGES = suites.load()
+CHECKS = suites.load_checks(BUILD)
+
+
+def due_after(file):
+    assert Path(file).exists(), file
+    change = changes.Change([Path(file)])
+    return [check for check in CHECKS if change.touches(check.inputs)]
+
+
+def suites_after(file):
+    return {check.suite for check in due_after(file)}
+
+
+def names_after(file, suite=None):
+    return {check.name for check in due_after(file) if suite in (None, check.suite)}
 
 
 class Selection(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.graph = changes.BuildGraph(BUILD)
-
-    def selected(self, file):
-        self.assertTrue(Path(file).exists(), file)
-        return set(suites.touched(SUITES, {Path(file)}, self.graph))
-
-    def test_the_daemon_and_the_sdk_select_every_suite(self):
-        for file in ("sdk/src/change_event.cpp", "runtime/pipeline/sink/lane.cpp", "core/base/error.hpp", "cmake/large_units.cmake"):
-            self.assertEqual(self.selected(file), set(SUITES), file)
+    def test_the_daemon_the_sdk_and_the_test_kit_leave_most_checks_alone(self):
+        for file in ("sdk/src/change_event.cpp", "runtime/pipeline/sink/lane.cpp", "core/base/error.hpp", "tests/support/daemon.py"):
+            self.assertLess(len(due_after(file)), len(CHECKS) / 10, file)
 
     def test_a_connector_library_selects_its_users(self):
         [tracker] = Path("connectors/lib").rglob("released_checkpoint.hpp")
-        self.assertLessEqual({"mongodb", "opensearch", "clickhouse"}, self.selected(tracker))
-        self.assertNotIn("cluster", self.selected(tracker))
-        self.assertLessEqual({"postgres", "mysql_sink"}, self.selected("connectors/lib/sql/CMakeLists.txt"))
+        self.assertLessEqual({"mongodb", "opensearch", "clickhouse"}, suites_after(tracker))
+        self.assertNotIn("cluster", suites_after(tracker))
+        self.assertLessEqual({"postgres", "mysql_sink"}, suites_after("connectors/lib/sql/CMakeLists.txt"))
 
-    def test_a_connector_selects_its_suite_and_the_pins(self):
-        self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"connect", "control", "mongodb", "upgrade"})
+    def test_a_connector_selects_its_checks_and_the_pins(self):
+        file = "connectors/sinks/mongodb_sink/src/plugin.cpp"
+        self.assertEqual(suites_after(file), {"connect", "control", "gcc", "mongodb", "upgrade"})
+        self.assertLessEqual({"Matrix.mongodb", "dev: Catalogue.mongodb", "Compat.surface_test"}, names_after(file))
 
-    def test_a_test_module_selects_the_suites_that_import_it(self):
-        self.assertLessEqual({"postgres", "debezium", "iceberg"}, self.selected("tests/support/postgres_server.py"))
+    def test_every_connector_has_a_suite_that_runs_it_under_sanitizers(self):
+        sanitized = {check.suite for check in CHECKS if check.preset == "dev"}
+        plugins = {plugin for name, suite in suites.load_suites().items() if name in sanitized for plugin in suite.plugins}
+        self.assertLessEqual({file.parent.name for file in Path("connectors").glob("s*/*/src")}, plugins)
+
+    def test_a_test_module_selects_only_the_checks_that_run_or_import_it(self):
+        self.assertEqual(names_after("tests/servers/mongodb/types_test.py"), {"Mongodb.types"})
+        self.assertLessEqual({"Matrix.postgres", "Matrix.s3"}, names_after("tests/servers/matrix/matrix_test.py"))
+        self.assertLessEqual({"Catalogue.mysql", "Mysql.mirror"}, names_after("tests/servers/mysql/adapter.py"))
 
     def test_an_installer_selects_the_suites_that_run_it(self):
-        self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "delta", "iceberg", "parquet", "copy", "connect", "clickhouse"})
+        self.assertEqual(suites_after("tests/servers/s3/install.sh"), {"s3", "delta", "iceberg", "parquet", "copy", "connect", "clickhouse"})
 
     def test_a_page_selects_only_the_suite_that_runs_it(self):
-        self.assertEqual(self.selected("connectors/sinks/kafka_sink/README.md"), {"examples"})
-        self.assertEqual(self.selected("connectors/lib/kafka/README.md"), set())
-        self.assertEqual(self.selected("docs/tutorials/postgres-to-iceberg.md"), {"iceberg"})
+        self.assertEqual(suites_after("connectors/sinks/kafka_sink/README.md"), {"examples"})
+        self.assertEqual(suites_after("connectors/lib/kafka/README.md"), set())
+        self.assertEqual(suites_after("docs/tutorials/postgres-to-iceberg.md"), {"iceberg"})
+
+    def test_a_fuzzer_and_a_mutation_follow_their_code(self):
+        self.assertIn("fuzz: csv_fuzz", names_after("connectors/lib/readers/csv_table.cpp"))
+        self.assertNotIn("fuzz: entry_fuzz", names_after("connectors/lib/readers/csv_table.cpp"))
+        for check in CHECKS:
+            if check.is_mutation:
+                self.assertTrue(check.inputs.files, check.name)
 
     def test_every_path_names_a_file(self):
-        for path in {path for suite in SUITES.values() for path in suite.paths} | set(suites.COMMON_PATHS):
-            self.assertTrue(suites.matching(self.graph.tracked, [path]), path)
+        everything = changes.Change(changes.git_files("ls-files"))
+        paths = {path for suite in suites.load_suites().values() for path in suite.paths}
+        self.assertEqual([path for path in paths if not everything.matches(path) and not Path(path).is_dir()], [])
 
-    def test_a_test_that_test_sh_omits_is_in_a_suite_that_its_file_selects(self):
-        registered = suites.registered_tests(BUILD)
-        omitted = suites.registered_tests(BUILD, "-L", "^suite$")
+    def test_a_test_that_test_sh_omits_is_a_check(self):
+        omitted = ctest.registered_tests(BUILD, "-L", "^suite$")
         self.assertIn("Compat.cluster_test", omitted)
-        contents = {name: {test for check in suite.core + suite.long for test in suites.resolve(check, registered)} for name, suite in SUITES.items()}
-        for name, test in omitted.items():
-            with self.subTest(name):
-                module = test.command[test.command.index("-m") + 1]
-                owners = {owner: suite for owner, suite in SUITES.items() if name in contents[owner]}
-                self.assertTrue(suites.touched(owners, {Path(*module.split(".")).with_suffix(".py")}, self.graph),
-                                "add the test to a suite in .ci/suites.toml, and its folder to the suite's paths")
+        self.assertEqual(omitted.keys() - {check.name for check in CHECKS}, set(), "add these tests to a suite in .ci/suites.toml")
 
     def test_test_sh_runs_exactly_the_listed_python_modules(self):
         lines = re.findall(r"^(\w\S*)(.*)", Path("tests/quick_tests").read_text(), re.MULTILINE)
-        run = {name for name, test in suites.registered_tests(BUILD, "-LE", "^suite$").items() if "-m" in test.command}
+        run = {name for name, test in ctest.registered_tests(BUILD, "-LE", "^suite$").items() if "-m" in test.command}
         self.assertEqual(run, {f"{name}.quick" if selection else name for name, selection in lines})
 
 
-class Rotation(unittest.TestCase):
-    def test_the_subject_comes_early_and_every_step_is_sometimes_first(self):
-        first = set()
-        for seed in range(2000):
-            steps = [step.name for step in suites.rotation(SUITES, STAGES, {"s3"}, str(seed))]
-            self.assertLessEqual({"s3:long", "sanitized_others"}, set(steps[:4]))
-            first.add(steps[0])
-        self.assertLessEqual({*STAGES, *(f"{name}:long" for name, suite in SUITES.items() if suite.long)}, first)
-
-    def test_every_step_has_a_duration(self):
-        self.assertEqual([step.name for step in suites.rotation(SUITES, STAGES, set(), "") if step.minutes <= 0], [])
-
-    def test_exactly_the_long_parts_share_the_pool(self):
-        steps = {step.name: step for step in suites.rotation(SUITES, STAGES, set(), "")}
-        self.assertEqual({name for name, step in steps.items() if step.pool_minutes}, {f"{name}:long" for name, suite in SUITES.items() if suite.long})
-        self.assertLess(steps["mysql:long"].pool_minutes, steps["mysql:long"].minutes)
-        self.assertEqual(steps["debian13:long"].pool_minutes, steps["debian13:long"].minutes)
-
-
-class Pool(unittest.TestCase):
-    def setUp(self):
-        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def run_pool(self, deadline, **scripts):
-        tests = {name: suites.Test(["sh", "-c", script], str(self.folder), 60, alone=name == "alone") for name, script in scripts.items()}
-        return suites.run_tests(tests, self.folder / "pool", deadline=deadline)
-
-    def test_tests_overlap_and_one_that_runs_alone_starts_first(self):
-        status = self.run_pool(time.time() + 600, first="test -e alone && touch first && until test -e second; do sleep 0.1; done",
-                               second="touch second && until test -e first; do sleep 0.1; done", alone="touch alone")
-        self.assertEqual(status, 0)
-
-    def test_a_failure_before_the_deadline_fails_the_run(self):
-        self.assertNotEqual(self.run_pool(time.time() + 600, failing="exit 1"), 0)
-
-    def test_no_test_starts_after_the_deadline(self):
-        self.assertEqual(self.run_pool(time.time() - 1, late="touch late"), 0)
-        self.assertFalse((self.folder / "late").exists())
-
-
 class SanitizedPrograms(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.programs = sanitized.test_programs(changes.BuildGraph(BUILD))
-
     def selected(self, file):
-        self.assertTrue(Path(file).exists(), file)
-        return sanitized.touched(self.programs, {Path(file)})
+        return {name.removeprefix("dev: ") for name in names_after(file, "sanitized")}
 
     def test_a_folder_selects_its_own_programs(self):
         for file, own in {"core/base/error.hpp": {"unit_core_base"},
@@ -141,38 +107,20 @@ class SanitizedPrograms(unittest.TestCase):
         self.assertEqual(self.selected("tests/unit/core/log/log_format_test.cpp"), {"unit_core_log"})
         self.assertEqual(self.selected("connectors/sinks/file_sink/README.md"), set())
 
-    def test_the_rotation_reaches_every_program(self):
-        shares = {frozenset(sanitized.share(self.programs, str(seed))) for seed in range(100)}
-        self.assertEqual(len(shares), sanitized.SHARES)
-        self.assertCountEqual([name for share in shares for name in share], self.programs)
-        self.assertLessEqual({"abi_contract", "format_convert", "simulation_log"}, set(self.programs))
+    def test_every_program_of_test_sh_is_a_check(self):
+        names = {check.name for check in CHECKS}
+        tests = {name: Path(test.command[0]).name for name, test in ctest.registered_tests(BUILD, "-LE", "^(suite|sweep)$").items()
+                 if any(word.startswith("--gtest_filter") for word in test.command)}
+        self.assertIn("abi_contract", tests.values())
+        self.assertEqual([name for name, program in tests.items() if not names & {f"dev: {name}", f"dev: {program}"}], [])
 
 
 class Margins(unittest.TestCase):
     def test_only_a_test_over_a_third_of_its_own_timeout_is_named(self):
         results = Path(self.enterContext(tempfile.TemporaryDirectory()), "results.xml")
         results.write_text('<testsuite><testcase name="near" time="21.2"/><testcase name="far" time="30"/></testsuite>')
-        tests = {"near": suites.Test([], ".", 60), "far": suites.Test([], ".", 90)}
-        self.assertEqual(suites.narrow_margins(tests, results), ["near: 21 of 60 s"])
-
-
-class ChangedFiles(unittest.TestCase):
-    def commit(self, hour, name):
-        Path(name).touch()
-        subprocess.run(["git", "add", name], check=True)
-        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--quiet", "--message", name], check=True,
-                       env=os.environ | {"GIT_COMMITTER_DATE": f"2020-01-01T{hour:02}:00:00Z"})
-
-    def test_recent_commits_and_new_files_count(self):
-        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
-        self.enterContext(mock.patch.dict(os.environ, {"PATH": os.environ["PATH"]}, clear=True))
-        subprocess.run(["git", "init", "--quiet", "--initial-branch=main"], check=True)
-        for hour, name in ((0, "first"), (1, "old"), (8, "recent"), (9, "last")):
-            self.commit(hour, name)
-        Path("new").touch()
-        self.assertEqual({file.name for file in changes.changed_files()}, {"recent", "last", "new"})
-        os.environ["SLUICE_CI_BASE"] = "HEAD~3"
-        self.assertEqual({file.name for file in changes.changed_files()}, {"old", "recent", "last", "new"})
+        tests = {"near": ctest.Test([], ".", 60), "far": ctest.Test([], ".", 90)}
+        self.assertEqual(ctest.narrow_margins(tests, results), ["near: 21 of 60 s"])
 
 
 if __name__ == "__main__":
