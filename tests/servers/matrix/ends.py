@@ -56,11 +56,11 @@ class Destination(End):
         raise NotImplementedError
 
 
-def catalogue_case(system, kind, name):
+def catalogue_case(system, kind, name, server_class=None):
     """The Source or Sink case of tests/servers/SYSTEM/adapter.py, as a client of its server."""
     adapter = importlib.import_module(f"tests.servers.{system}.adapter")
     case = getattr(adapter, kind)()
-    case.server, case.name = shared(adapter.Server), name
+    case.server, case.name = shared(server_class or adapter.Server), name
     return case
 
 

@@ -4,6 +4,7 @@ import atexit
 import contextlib
 import csv
 import functools
+import importlib
 import io
 import json
 import sqlite3
@@ -222,7 +223,8 @@ class Elasticsearch(Origin):
     plugin = "elasticsearch"
 
     def addresses(self):
-        self.settings = catalogue_case("opensearch", "Sink", self.name).create()
+        server_class = importlib.import_module("tests.servers.mirror_conformance.opensearch").Server  # shared with the destination
+        self.settings = catalogue_case("opensearch", "Sink", self.name, server_class).create()
         return self.settings
 
     def add(self, rows):
