@@ -57,15 +57,14 @@ def print_entries(entries: list[Entry]) -> None:
 def run(entries: list[Entry], seconds: float) -> int:
     pool = Pool(seconds)
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda *_: setattr(pool, "is_interrupted", True))
+        if number != signal.SIGHUP or signal.getsignal(number) != signal.SIG_IGN:  # nohup ignores it
+            signal.signal(number, lambda *_: setattr(pool, "is_interrupted", True))
     print(f"ci: in the queue: {summary(entries)}", flush=True)
     results = pool.run(entries)
     failures = [result for result in results if not result.passed]
     for result in failures:  # repeated last, where a truncated log still shows them
         print_end_of_log(result.check, 30)
-    passed = {result.check for result in results if result.passed}
-    still_due = sum(entry.is_due and entry.check.name not in passed for entry in entries)
-    print(f"ci: {len(passed)} passed, {len(failures)} failed, {len(entries) - len(results)} not run; {still_due} still due")
+    print(f"ci: {len(results) - len(failures)} passed, {len(failures)} failed, {len(entries) - len(results)} not run")
     for result in failures:
         print(f"ci: to repeat a failure: SLUICE_TEST_SEED={result.seed} .ci/run '{result.check}'")
     return 1 if failures or pool.is_interrupted else 0

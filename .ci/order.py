@@ -46,7 +46,7 @@ def queue(checks: Iterable[Check], histories: dict[str, History]) -> list[Entry]
         return Change(changed_files(commit))
 
     def state_of(check: Check, history: History) -> State:
-        if history.failure:
+        if history.failures:
             return State.FAILED
         passed = history.last_pass
         change = change_since(passed.commit if passed else version_start)
@@ -63,4 +63,7 @@ def release_blockers(checks: Iterable[Check]) -> list[str]:
     """The checks that are due by the tracked record, unless the changelog calls the current version unreleased."""
     if f"\n## {VERSION.read_text().strip()} (unreleased)\n" in Path("CHANGELOG.md").read_text():
         return []
+    if record.is_shallow():  # a user's clone cannot tell when a check passed
+        passed = {result.check for result in record.read(record.TRACKED) if result.passed}
+        return [check.name for check in checks if check.name not in passed]
     return [entry.check.name for entry in queue(checks, record.histories([record.TRACKED])) if entry.is_due]

@@ -6,22 +6,24 @@ import os
 import random
 import re
 import shlex
+import subprocess
 import threading
 import time
+import traceback
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import IO
 
 import record
-from ctest import Test, registered_tests
+from ctest import TIMEOUT_MARGIN, Test, registered_tests
 from order import Entry
 from processes import Stopped, succeeds
 from suites import NAMED_TESTS, Check
 
 # Server tests mostly wait, so two of them share a processor.
 SLOTS = 2 * (os.cpu_count() or 1)
-# A check that is still running this long after the deadline is stopped, and gets no result.
+# A check that is still running this long after the deadline is stopped. It fails if its recorded time shows that it hangs.
 GRACE_SECONDS = 15 * 60
 LOGS = Path("build/logs")
 SEED_LIMIT = 2**28
@@ -48,7 +50,7 @@ def seed_for(entry: Entry) -> int:
     """A failed check repeats its seed, so that a luckier seed cannot hide the failure."""
     if given := os.environ.get("SLUICE_TEST_SEED"):
         return int(given)
-    return entry.history.failure.seed if entry.history.failure else random.randrange(1, SEED_LIMIT)
+    return next(iter(entry.history.failures), random.randrange(1, SEED_LIMIT))
 
 
 class Pool:
@@ -61,7 +63,7 @@ class Pool:
         self.is_interrupted = False
         self.preparing = threading.Lock()
         self.prepared: dict[str, str] = {}  # maps a command to the reason for its failure, or to ""
-        self.tests: dict[str, dict[str, Test]] = {}  # by preset
+        self.tests: dict[tuple[str, str], Test] = {}  # by preset and name
 
     def must_stop(self) -> bool:
         return self.is_interrupted or time.monotonic() > self.deadline + GRACE_SECONDS
@@ -85,32 +87,52 @@ class Pool:
     def command_of(self, check: Check) -> Test:
         if check.command:
             return check.command
-        if check.preset not in self.tests:
-            self.tests[check.preset] = registered_tests(Path("build", check.preset), *NAMED_TESTS)
-        return self.tests[check.preset][check.name.removeprefix(f"{check.preset}: ")]
+        name = check.name.removeprefix(f"{check.preset}: ")
+        if not self.tests.get((check.preset, name), Test([])).command:  # CTest lists no command until the test's program is built
+            with self.preparing:
+                self.tests |= {(check.preset, key): test for key, test in registered_tests(Path("build", check.preset), *NAMED_TESTS).items()}
+        return self.tests[check.preset, name]
+
+    def execute(self, entry: Entry, seed: int, log: IO[str]) -> tuple[bool, float]:
+        """Returns whether the check passed, and its seconds. Raises Stopped if it has no result."""
+        if not self.prepare(entry.check, log):
+            return False, 0
+        test = self.command_of(entry.check)
+        if not self.fits(entry):  # the build has used its time
+            raise Stopped
+        start = time.monotonic()
+        try:
+            passed = succeeds(test, log, self.must_stop, {"SLUICE_TEST_SEED": str(seed), "GTEST_RANDOM_SEED": str(seed % 99999 + 1)})
+        except Stopped:
+            if self.is_interrupted or entry.seconds is None or time.monotonic() - start < TIMEOUT_MARGIN * entry.seconds:
+                raise
+            print(f"ci: still running at the end of the queue's time; its last pass took {entry.seconds} s", file=log, flush=True)
+            passed = False
+        seconds = time.monotonic() - start
+        if passed and test.is_near_timeout(seconds):
+            print(f"ci: {entry.check.name} used over 1/{TIMEOUT_MARGIN} of its timeout of {test.timeout:.0f} s", flush=True)
+        return passed, seconds
 
     def run_check(self, entry: Entry) -> record.Result | None:
-        check, seed = entry.check, seed_for(entry)
-        passed, seconds, remark = False, 0.0, ""
+        check, seed, remark = entry.check, seed_for(entry), ""
         with log_of(check.name).open("w") as log:
             try:
-                if self.prepare(check, log):
-                    if not self.fits(entry):  # the build has used its time
-                        return None
-                    test, start = self.command_of(check), time.monotonic()
-                    passed = succeeds(test, log, self.must_stop, {"SLUICE_TEST_SEED": str(seed), "GTEST_RANDOM_SEED": str(seed % 99999 + 1)})
-                    seconds = time.monotonic() - start
-                    remark = f", near its timeout of {test.timeout:.0f} s" if test.is_near_timeout(seconds) else ""
+                passed, seconds = self.execute(entry, seed, log)
             except Stopped:
-                print(f"stopped without a result: {check.name}", flush=True)
+                print(f"no result, because the run is ending: {check.name}", flush=True)
                 return None
+            except (OSError, subprocess.CalledProcessError):  # such as a missing program
+                traceback.print_exc(file=log)
+                passed, seconds = False, 0
         detector = re.findall(r"^detected by (\S+)$", log_of(check.name).read_text(errors="replace"), re.MULTILINE) if check.is_mutation else []
         result = record.Result(check.name, passed, self.commit or "", f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}", seed, math.ceil(seconds), *detector[:1])
         if self.commit and self.commit == record.clean_commit():
             record.append(result)
+            if passed and not all(record.clears(result, failure) for failure in entry.history.failures.values()):
+                remark = ", but it is due until the failed seed passes on a later commit"
         else:
             self.commit = None  # later builds may have used the changed files
-            remark += ", not recorded because the tree has changes"
+            remark = ", not recorded because the tree has changes"
         print(f"{'passed' if passed else 'FAILED'} {result.seconds:5} s  {check.name}  (SLUICE_TEST_SEED={seed}{remark})", flush=True)
         return result
 

@@ -47,10 +47,14 @@ def succeeds(test: Test, log: IO[str], must_stop: Callable[[], bool], variables:
     process = subprocess.Popen(test.command, cwd=test.directory, env=os.environ | variables, stdin=subprocess.DEVNULL, stdout=log,
                                stderr=subprocess.STDOUT, start_new_session=True)
     deadline = time.monotonic() + test.timeout
-    while not must_stop() and time.monotonic() < deadline:
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            return process.wait(POLL_SECONDS) == 0
-    end(process)
+    try:
+        while not must_stop() and time.monotonic() < deadline:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                return process.wait(POLL_SECONDS) == 0
+        end(process)
+    finally:
+        with contextlib.suppress(ProcessLookupError):  # a command that crashes can leave its servers running
+            os.killpg(process.pid, signal.SIGKILL)
     if must_stop():
         raise Stopped
     print(f"ci: timed out after {test.timeout:.0f} s", file=log, flush=True)

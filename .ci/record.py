@@ -1,15 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores the results of checks. Every run appends to a journal in the user's cache, and `.ci/run --record` merges it into a tracked file."""
 import os
+import subprocess
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
 from changes import changed_files, output_of
 
 TRACKED = Path(".ci/passed.tsv")
-HEADER = "# The last pass of each check, and any failure whose seed has not passed since. `.ci/run --record` writes this file.\n" \
+HEADER = "# The last pass of each check, and any failure whose seed has not passed on a later commit. `.ci/run --record` writes this file.\n" \
          "# check\tresult\tcommit\ttime\tseed\tseconds\tthe test that detects a mutation\n"
 COMMIT_DIGITS = 12
 
@@ -20,7 +21,7 @@ class Result(NamedTuple):
     commit: str
     time: str  # ISO 8601, in UTC
     seed: int
-    seconds: int
+    seconds: int  # 0 if its build or installer failed
     detector: str = ""
 
     def line(self) -> str:
@@ -31,7 +32,7 @@ class Result(NamedTuple):
 class History:
     """What is known about one check."""
     last_pass: Result | None = None
-    failure: Result | None = None  # until a later pass has the same seed
+    failures: dict[int, Result] = field(default_factory=dict)  # by seed, while no pass has cleared them
 
 
 def journal() -> Path:
@@ -59,24 +60,36 @@ def read(file: Path) -> list[Result]:
     return results
 
 
+def is_shallow() -> bool:
+    return output_of("git", "rev-parse", "--is-shallow-repository").strip() == "true"
+
+
+def clears(passed: Result, failure: Result) -> bool:
+    """A luckier seed, or a second attempt on the same commit, does not show that a fault is gone."""
+    if failure.seconds > 0 and (passed.seed != failure.seed or passed.commit == failure.commit):
+        return False
+    return subprocess.call(["git", "merge-base", "--is-ancestor", failure.commit, passed.commit]) == 0
+
+
 def histories(files: Iterable[Path]) -> dict[str, History]:
     """Counts only the results from ancestors of HEAD. A later commit's result overrides an earlier commit's, even if it ran first."""
+    if is_shallow():
+        raise SystemExit("ci: the record of the checks needs the full history; run `git fetch --unshallow`")
     depth = {commit[:COMMIT_DIGITS]: index for index, commit in enumerate(output_of("git", "rev-list", "--topo-order", "--reverse", "HEAD").split())}
     results = [result for file in files for result in read(file) if result.commit in depth]
     found: dict[str, History] = {}
     for result in sorted(results, key=lambda result: (depth[result.commit], result.time)):
         history = found.setdefault(result.check, History())
-        if not result.passed:
-            history.failure = result
-            continue
-        history.last_pass = result
-        if history.failure and history.failure.seed == result.seed:
-            history.failure = None
+        if result.passed:
+            history.last_pass = result
+            history.failures = {seed: failure for seed, failure in history.failures.items() if not clears(result, failure)}
+        elif result.seconds > 0 or result.seed not in history.failures:
+            history.failures[result.seed] = result
     return found
 
 
 def merge(names: Iterable[str]) -> None:
     """Rewrites the tracked file, and drops the results of checks that no longer exist."""
     known = histories([TRACKED, journal()])
-    results = [result for name in sorted(known.keys() & names) for result in (known[name].last_pass, known[name].failure) if result]
+    results = [result for name in sorted(known.keys() & names) for result in (known[name].last_pass, *known[name].failures.values()) if result]
     TRACKED.write_text(HEADER + "".join(result.line() for result in results))

@@ -42,7 +42,8 @@ class Suite:
 
     def patterns(self) -> set[str]:
         installers = re.findall(r"\S+/install[\w-]*\.sh", " ".join(self.setup))
-        return {*self.paths, *installers, *(str(folder) for plugin in self.plugins for folder in plugin_folders(plugin))}
+        requirements = [f"{Path(installer).parent}/*requirements*.txt" for installer in installers]
+        return {*self.paths, *installers, *requirements, *(str(folder) for plugin in self.plugins for folder in plugin_folders(plugin))}
 
 
 def module_inputs(command: list[str]) -> Inputs:

@@ -33,7 +33,7 @@ LIMITS = ["prlimit", f"--as={4 << 30}", f"--fsize={2 << 30}"]  # a broken rule m
 Run = collections.namedtuple("Run", "status test output seconds")  # status: passed, failed, timeout, not started
 
 
-def run(build, binary, rule, timeout):
+def run(build, binary, rule, timeout, tests="*"):
     environment = mutation_rules.environment_with(rule)
     directory = tempfile.mkdtemp(prefix="sluice-mutation-")
     environment["TMPDIR"] = directory
@@ -41,8 +41,8 @@ def run(build, binary, rule, timeout):
     began = time.monotonic()
     status = "passed"
     try:
-        done = subprocess.run([*LIMITS, os.path.join(build, "bin", binary), "--gtest_fail_fast", "--gtest_print_time=0"], env=environment,
-                              cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=timeout)
+        done = subprocess.run([*LIMITS, os.path.join(build, "bin", binary), "--gtest_fail_fast", "--gtest_print_time=0", f"--gtest_filter={tests}"],
+                              env=environment, cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=timeout)
         output = done.stdout
         if done.returncode != 0:
             status = "failed"
@@ -128,6 +128,10 @@ def main():
             if result.status == "not started":
                 print(said_by(result), file=sys.stderr)
                 sys.exit(f"mutations: {binary} did not reach its first test with {rule.name}; is {build} up to date?")
+            control = run(build, binary, None, BASELINE_SECONDS_MAX, result.test)
+            if control.status != "passed":
+                print(said_by(control), file=sys.stderr)
+                sys.exit(f"mutations: {result.test} also fails without {rule.name}")
             note = ", timed out" if result.status == "timeout" else ""
             print(f"{rule.name}: {result.test}{note}  ({rule.sentence})", flush=True)
             print(f"detected by {source_of(result.test)}", flush=True)  # .ci/run repeats the mutation when this file changes

@@ -52,10 +52,11 @@ class Repository(unittest.TestCase):
     def due(self):
         return [entry.check.name for entry in self.queue() if entry.is_due]
 
-    def run_queue(self, seconds=600, slots=1):
+    def run_queue(self, seconds=600, slots=1, seed=""):
         """Returns the seed of each check that started, in their order."""
         Path("build/ran").write_text("")
-        pool.Pool(seconds, slots).run(self.queue())
+        with mock.patch.dict(os.environ, SLUICE_TEST_SEED=seed):
+            pool.Pool(seconds, slots).run(self.queue())
         return dict(line.split() for line in Path("build/ran").read_text().splitlines())
 
     def note_pass(self, name, time="2020", seconds=1):
@@ -75,12 +76,15 @@ class Order(Repository):
         self.assertNotEqual((second["a"], second["c"]), (first["a"], first["c"]))
         self.assertEqual(self.due(), [])
 
-    def test_a_pass_with_another_seed_does_not_hide_a_failure(self):
-        self.checks = [check("a", "test $SLUICE_TEST_SEED = 0")]
-        self.run_queue()
-        with mock.patch.dict(os.environ, SLUICE_TEST_SEED="0"):
-            self.assertEqual(self.run_queue(), {"a": "0"})
-        self.assertEqual([entry.state for entry in self.queue()], [order.State.FAILED])
+    def test_a_failure_ends_only_when_its_seed_passes_on_a_later_commit(self):
+        self.checks = [check("a", "test -e build/luck")]
+        for seed in "12":
+            self.run_queue(seed=seed)
+        Path("build/luck").touch()
+        self.assertEqual(self.run_queue(), {"a": "1"})
+        self.commit({"fix": ""})
+        self.run_queue(seed="3")
+        self.assertEqual([self.run_queue(), self.due(), self.run_queue(), self.due()], [{"a": "1"}, ["a"], {"a": "2"}, []])
 
     def test_a_change_to_a_connector_makes_only_its_checks_due(self):
         self.run_queue()
@@ -134,14 +138,17 @@ class Record(Repository):
         git("switch", "--quiet", "main")
         self.assertEqual(self.due(), ["a", "b", "c"])
 
-    def test_a_late_pass_of_an_older_commit_does_not_hide_a_failure(self):
+    def test_a_pass_on_a_merged_branch_does_not_hide_a_failure(self):
         self.checks = [check("a", "test ! -e fault")]
-        self.commit({"fault": ""})
-        self.run_queue()
-        git("switch", "--quiet", "--detach", "HEAD~")
-        record.append(record.read(record.journal())[0]._replace(passed=True, commit=record.clean_commit(), time="9999"))
-        git("switch", "--quiet", "main")
-        self.assertEqual([entry.state for entry in self.queue()], [order.State.FAILED])
+        git("branch", "other")
+        for branch, file in (("main", "fault"), ("other", "harmless")):
+            git("switch", "--quiet", branch)
+            self.commit({file: ""})
+            self.run_queue(seed="1")
+        for first, second in (("main", "other"), ("other", "main")):
+            git("switch", "--quiet", "--detach", first)
+            git("merge", "--quiet", "--no-edit", second)
+            self.assertEqual([entry.state for entry in self.queue()], [order.State.FAILED])
 
     def test_the_tracked_file_keeps_passes_and_failures_without_the_cache(self):
         self.checks[2] = check("c", "test ! -e fault")
@@ -166,6 +173,10 @@ class Record(Repository):
         self.assertEqual(order.release_blockers(self.checks), ["a", "b", "c"])
         record.merge(["a", "b", "c"])
         self.assertEqual(order.release_blockers(self.checks), [])
+        self.commit({})
+        git("clone", "--quiet", "--depth=1", Path.cwd().as_uri(), "../shallow")
+        with contextlib.chdir("../shallow"):
+            self.assertEqual(order.release_blockers([*self.checks, check("d")]), ["d"])
 
 
 class Running(Repository):
@@ -188,11 +199,21 @@ class Running(Repository):
         self.assertEqual([entry.state for entry in self.queue()], [order.State.FAILED])
         subprocess.run(["flock", "--timeout", "60", "build/server", "true"], check=True)
 
-    def test_a_check_that_outlasts_the_run_gets_no_result(self):
-        self.checks = [check("a", "sleep 600")]
-        with mock.patch.object(pool.Pool, "must_stop", lambda _: Path("build/ran").read_text() != ""):
-            self.assertEqual(list(self.run_queue()), ["a"])
-        self.assertEqual([entry.state for entry in self.queue()], [order.State.UNTESTED])
+    def test_a_check_that_outlasts_the_run_fails_only_if_it_is_known_to_be_faster(self):
+        self.checks = [check("a", "sleep 600"), check("hangs", "sleep 600")]
+        self.note_pass("hangs", seconds=0)
+        with mock.patch.object(pool.Pool, "must_stop", lambda _: Path("build/ran").read_text().count("\n") == 2):
+            self.run_queue(slots=2)
+        self.assertEqual({entry.check.name: entry.state for entry in self.queue()}, {"a": order.State.UNTESTED, "hangs": order.State.FAILED})
+
+    def test_a_ctest_test_runs_once_its_program_is_built(self):
+        Path("build/dev").mkdir()
+        Path("build/dev/CTestTestfile.cmake").write_text("".join(
+            f"add_test({name} {Path.cwd()}/build/{name})\nset_tests_properties({name} PROPERTIES LABELS suite)\n" for name in "ab"))
+        self.checks = [Check(f"dev: {name}", preset="dev") for name in "ab"] + [Check("missing", command=Test(["./missing"]))]
+        with mock.patch.object(pool, "preparations", lambda check: [f"cp /bin/true build/{check.name[-1]}"]):
+            self.run_queue()
+        self.assertEqual(self.due(), ["missing"])
 
 
 if __name__ == "__main__":
