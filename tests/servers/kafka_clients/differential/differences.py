@@ -86,6 +86,7 @@ DIFFERENCES: dict[str, Callable[[Mismatch], bool]] = {
     "Transactional batches": differs_in_transactional_batches,
     "Transactional offsets": only_in_probes,
     "Markers": differs_in_markers,
+    "Deleted markers": lambda m: m.at("OffsetFetch*.CommittedOffset") and m.sluice == m.kafka_parent.get("resumed_offset"),
     "Stable offset": differs_in_stable_offset,
     "Active producers": differs_in_producers,
     "Replicas": only_in_probes,

@@ -222,7 +222,17 @@ class GroupCalls:
         topics = [{"Name": topic, "PartitionIndexes": indexes} for topic, indexes in partitions.items()]
         group = {"GroupId": name, "Topics": None if version >= 2 and self.world.chance(0.5) else topics}
         is_overridden = any(pending.is_overridden for key, pending in self.world.pending.items() if key[0] == name)  # probes.py has that case
-        self.pair.call("OffsetFetch", group | {"Groups": [group], "RequireStable": not is_overridden and self.world.chance(0.7)}, version)
+        self.send_offset_fetch(group | {"Groups": [group], "RequireStable": not is_overridden and self.world.chance(0.7)}, version)
+
+    def send_offset_fetch(self, request: Message, version: int | None = None) -> None:
+        def annotate(kafka: Message, sluice: Message) -> None:
+            """Adds what the list of differences needs to know about each offset."""
+            for key, topic in kafka["Topics"].items():
+                for index, found in topic["Partitions"].items():
+                    resumed = self.world.resumed_offset(topic["Name"], found["PartitionIndex"], found["CommittedOffset"])
+                    for each in found, sluice["Topics"].get(key, {}).get("Partitions", {}).get(index, {}):
+                        each["resumed_offset"] = resumed
+        self.pair.call("OffsetFetch", request, version, annotate)
 
     def delete_offsets(self) -> None:
         topics = [{"Name": name, "Partitions": [{"PartitionIndex": index} for index in indexes]} for name, indexes in self.world.partitions().items()]

@@ -21,8 +21,12 @@ def produce(world: World, batch: bytes) -> None:
     world.pair.call("Produce", {"TransactionalId": None, "Acks": -1, "TimeoutMs": TIMEOUT_MS, "TopicData": topics}, 4)
 
 
-def fetch(world: World) -> None:
-    world.pair.call("Fetch", {"Topics": [{"Topic": TOPIC, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}]})
+def fetch(world: World, offset: int = 0) -> None:
+    world.pair.call("Fetch", {"Topics": [{"Topic": TOPIC, "Partitions": [{"FetchOffset": offset, "PartitionMaxBytes": 1 << 20}]}]})
+
+
+def commit_of(offset: int) -> Message:
+    return {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "Partitions": [{"CommittedOffset": offset, "CommittedMetadata": ""}]}]}
 
 
 def replication_factor(world: World) -> None:
@@ -79,21 +83,45 @@ def transactional_offsets(world: World) -> None:
     first, second, third = calls.producers
     stable = {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}], "RequireStable": True}
 
-    def offset(number: int) -> Message:
-        return {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "Partitions": [{"CommittedOffset": number, "CommittedMetadata": ""}]}]}
-    calls.send_offsets(first, offset(1))
-    world.pair.call("OffsetCommit", offset(2))
+    calls.send_offsets(first, commit_of(1))
+    world.pair.call("OffsetCommit", commit_of(2))
     with world.pair.expecting("Transactional offsets", "OffsetFetch*"):
         world.pair.call("OffsetFetch", stable, 7)
     calls.send_end(first, {}, commits=True)
     world.pair.call("OffsetFetch", stable, 7)
 
-    calls.send_offsets(second, offset(3))
-    calls.send_offsets(third, offset(4))
+    calls.send_offsets(second, commit_of(3))
+    calls.send_offsets(third, commit_of(4))
     for producer in third, second:
         calls.send_end(producer, {}, commits=True)
     with world.pair.expecting("Transactional offsets", "OffsetFetch*.CommittedOffset"):
         world.pair.call("OffsetFetch", stable, 7)
+
+
+def deleted_markers(world: World) -> None:
+    """Offset 0 is a committed record, 1 and 2 are aborted records, and 3 to 5 are markers. All are deleted."""
+    calls = open_transactions(world)
+    first, second = calls.producers[:2]
+    calls.send_batch(first, (TOPIC, 0), (1, 0, 1))
+    calls.send_batch(second, (TOPIC, 0), (1, 0, 2))
+    for producer in calls.producers:
+        calls.send_end(producer, {}, commits=producer is not second)
+    calls.records.send_deletion({TOPIC: {0: 6}})
+    committed = {"GroupId": GROUPS[0], "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}]}
+
+    for offset in range(7):
+        world.pair.call("OffsetCommit", commit_of(offset))
+        calls.groups.send_offset_fetch(committed)
+        calls.records.send_fetch({TOPIC: {0: offset}})
+    produce(world, encode_batch([Record(calls.records.timestamp(), None, b"")]))
+    for offset in range(7):
+        calls.records.send_fetch({TOPIC: {0: offset}})
+
+    world.pair.call("OffsetCommit", commit_of(1))
+    with world.pair.expecting("Deleted markers", "OffsetFetch*.CommittedOffset"):
+        world.pair.call("OffsetFetch", committed)
+    with world.pair.expecting("Deleted markers", "Fetch*.Partitions[0].*"):
+        fetch(world, 1)
 
 
 def empty_group_id(world: World) -> None:
@@ -161,5 +189,5 @@ def changed_members(world: World) -> None:
     calls.close()
 
 
-PROBES = (replication_factor, fencing, transactional_batches, transactional_offsets, empty_group_id, refused_configs, timestamps, first_sequence,
-          changed_members, limits)
+PROBES = (replication_factor, fencing, transactional_batches, transactional_offsets, deleted_markers, empty_group_id, refused_configs, timestamps,
+          first_sequence, changed_members, limits)

@@ -12,6 +12,7 @@ from tests.servers.kafka_clients.differential.world import TIMEOUT_MS, World
 LATEST, EARLIEST, HIGHEST_TIME, EARLIEST_LOCAL, LATEST_TIERED = -1, -2, -3, -4, -5
 MEBIBYTE = 1 << 20
 Sequence = tuple[str, int, int]  # a producer's symbol, its epoch and the first sequence number
+Offsets = dict[str, dict[int, int]]  # by topic and partition
 
 
 class RecordCalls:
@@ -104,18 +105,29 @@ class RecordCalls:
     def leader_epoch(self) -> int:
         return self.world.mostly(self.rng.choice((-1, 0)), 7)
 
+    def some_offsets(self) -> Offsets:
+        return {name: {index: self.world.offset(name, index) for index in indexes} for name, indexes in self.world.partitions().items()}
+
     def fetch(self) -> None:
-        wanted = {name: {index: self.world.offset(name, index) for index in indexes} for name, indexes in self.world.partitions().items()}
+        self.send_fetch(self.some_offsets())
+
+    def send_fetch(self, wanted: Offsets) -> None:
+        """Where Sluice skips deleted markers and aborted records, it must respond as Kafka does at the log start offset."""
+        def fetch_offset(name: str, index: int) -> int | Callable[[Server], int]:
+            offset = wanted[name][index]
+            resumed = self.world.resumed_offset(name, index, offset)
+            return offset if resumed == offset else lambda server: resumed if server is self.pair.kafka else offset
         limit = self.rng.choice((MEBIBYTE, 1, 200)) if sum(map(len, wanted.values())) == 1 else MEBIBYTE
         limits = self.rng.sample((limit, 4 * MEBIBYTE), 2)
-        topics = [{"Topic": name, "Partitions": [{"Partition": index, "FetchOffset": offset, "CurrentLeaderEpoch": self.leader_epoch(),
-                                                  "PartitionMaxBytes": limits[0]} for index, offset in offsets.items()]} for name, offsets in wanted.items()]
+        topics = [{"Topic": name, "Partitions": [{"Partition": index, "FetchOffset": fetch_offset(name, index), "CurrentLeaderEpoch": self.leader_epoch(),
+                                                  "PartitionMaxBytes": limits[0]} for index in offsets]} for name, offsets in wanted.items()]
         session = self.world.mostly({}, {"SessionId": self.rng.choice((-1, 0, 12345)), "SessionEpoch": self.rng.choice((-2, -1, 0, 1))}, probability=0.2)
 
         def align(*responses: Message) -> None:
             """Kafka sends whole batches. A consumer skips the records before its position, and fetches again after a size limit."""
             for name, offsets in wanted.items():
-                for index, offset in offsets.items():
+                for index, requested in offsets.items():
+                    offset = self.world.resumed_offset(name, index, requested)
                     parts = [each["Responses"].get(f"[{name}]", {}).get("Partitions", {}).get(f"[{index}]", {}) for each in responses]
                     lists = [[item for item in (part.get("Records") or {}).items() if item[1]["Offset"] >= offset] for part in parts]
                     # Within the limit, Kafka may send only a marker or an aborted batch.
@@ -123,6 +135,8 @@ class RecordCalls:
                     for part, records in zip(parts, lists, strict=True):
                         if "Position" in part and limit < MEBIBYTE:
                             part["Position"] = part["Position"] > max(offset, 0)
+                        elif "Position" in part and offset != requested:  # Sluice may send an empty batch that ends at `offset`
+                            part["Position"] = part["Position"] or offset
                         if part.get("Records"):
                             part["Records"] = dict(records[:count])
         self.pair.call("Fetch", {"MaxWaitMs": self.rng.choice((0, 0, 5)), "MinBytes": self.rng.choice((0, 1)), "IsolationLevel": self.rng.randint(0, 1),
@@ -176,8 +190,11 @@ class RecordCalls:
                        align=annotate)
 
     def delete_records(self) -> None:
-        topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "Offset": self.world.offset(name, index)} for index in indexes]}
-                  for name, indexes in self.world.partitions().items()]
+        self.send_deletion(self.some_offsets())
+
+    def send_deletion(self, starts: Offsets) -> None:
+        topics = [{"Name": name, "Partitions": [{"PartitionIndex": index, "Offset": offset} for index, offset in offsets.items()]}
+                  for name, offsets in starts.items()]
         for topic in self.pair.call("DeleteRecords", {"Topics": topics, "TimeoutMs": TIMEOUT_MS})["Topics"].values():
             for partition in topic["Partitions"].values():
                 if partition["LowWatermark"] > 0:

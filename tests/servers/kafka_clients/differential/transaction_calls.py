@@ -17,8 +17,8 @@ from tests.support.waiting import wait_for
 
 TRANSACTION_TIMEOUT_MAX_MS = 7 * DAY_MS
 CONCURRENT_TRANSACTIONS = 51
-EMPTY, ONGOING, ABORTED = "Empty", "Ongoing", "CompleteAbort"
-STATES = (EMPTY, ONGOING, ABORTED, "CompleteCommit", "PrepareCommit", "PrepareEpochFence", "Dead", "ongoing", "Other")
+EMPTY, ONGOING, ABORTED, COMMITTED = "Empty", "Ongoing", "CompleteAbort", "CompleteCommit"
+STATES = (EMPTY, ONGOING, ABORTED, COMMITTED, "PrepareCommit", "PrepareEpochFence", "Dead", "ongoing", "Other")
 
 
 @dataclass
@@ -31,7 +31,7 @@ class Producer:
     last_batches: dict[tuple[str, int, int], tuple[int, int]] = field(default_factory=dict)  # sequence and count, by topic id, partition and epoch
     # Of the open transaction:
     partitions: set[Partition] = field(default_factory=set)
-    first_offsets: dict[Partition, int] = field(default_factory=dict)
+    offsets: dict[Partition, list[int]] = field(default_factory=dict)  # of its records
     groups: set[str] = field(default_factory=set)
 
     def identity(self) -> Message:
@@ -80,10 +80,12 @@ class TransactionCalls:
         for name, index in producer.partitions:
             if topic := self.world.topics.get(name):
                 topic.add_marker(index)
+                if producer.state != COMMITTED:
+                    topic.aborted.update((index, offset) for offset in producer.offsets.get((name, index), ()))
         if producer.groups:
             self.world.commit_marker(self.pair.kafka)
         self.world.pending = {key: pending for key, pending in self.world.pending.items() if pending.transactional_id != producer.name}
-        producer.partitions, producer.first_offsets, producer.groups = set(), {}, set()
+        producer.partitions, producer.offsets, producer.groups = set(), {}, set()
 
     def send_init(self, producer: Producer, request: Message) -> None:
         request = {"TransactionalId": producer.name, "TransactionTimeoutMs": producer.timeout_ms} | request
@@ -132,7 +134,7 @@ class TransactionCalls:
         result = response["Responses"][f"[{name}]"]["PartitionResponses"][f"[{index}]"]
         if not result["ErrorCode"]:
             producer.last_batches[self.world.topics[name].id, index, epoch] = first, count
-            producer.first_offsets.setdefault(partition, result["BaseOffset"])
+            producer.offsets.setdefault(partition, []).extend(range(result["BaseOffset"], result["BaseOffset"] + count))
 
     def produce(self) -> None:
         """Usually the next batch for a partition of the transaction."""
@@ -148,7 +150,7 @@ class TransactionCalls:
             unusual.append({"sequence": (producer.epoch - 1, 0, 4)})
         if last:
             unusual.append({"sequence": (producer.epoch, sum(last) + 1, 1)})
-        if last and partition in producer.first_offsets:  # probes.py has these cases without an earlier batch in the transaction
+        if last and partition in producer.offsets:  # probes.py has these cases without an earlier batch in the transaction
             unusual += [{"sequence": (producer.epoch, *last), "is_retry": True}, {"attributes": 0}]
         self.send_batch(producer, partition, **{"sequence": following} | self.world.mostly({}, *unusual, probability=0.2))
 
@@ -187,15 +189,15 @@ class TransactionCalls:
         self.observe(producer)
 
     def end(self) -> None:
-        producer = self.producer(lambda each: each.first_offsets or each.groups)
+        producer = self.producer(lambda each: each.offsets or each.groups)
         for _ in range(self.world.mostly(1, 2, probability=0.3)):
             self.send_end(producer, self.defect(producer), commits=self.world.chance(0.6))
 
     def end_while_fetching(self) -> None:
         """A read_committed Fetch waits at the only open transaction of a partition, and returns when that ends."""
-        producer = self.producer(lambda each: each.first_offsets)
-        blocked = [(name, index, offset) for (name, index), offset in sorted(producer.first_offsets.items())
-                   if not self.world.topics[name].is_trimmed and sum((name, index) in each.first_offsets for each in self.producers) == 1]
+        producer = self.producer(lambda each: each.offsets)
+        blocked = [(name, index, offsets[0]) for (name, index), offsets in sorted(producer.offsets.items())
+                   if not self.world.topics[name].is_trimmed and sum((name, index) in each.offsets for each in self.producers) == 1]
         if not blocked:
             return
         name, index, offset = self.rng.choice(blocked)

@@ -29,6 +29,7 @@ class Topic:
     configs: dict[str, str] = field(default_factory=dict)
     ends: dict[int, int] = field(default_factory=dict)
     markers: set[tuple[int, int]] = field(default_factory=set)  # partitions and offsets
+    aborted: set[tuple[int, int]] = field(default_factory=set)  # likewise, of the aborted records
     starts: dict[int, int] = field(default_factory=dict)  # of the trimmed partitions
 
     @property
@@ -91,6 +92,13 @@ class World:
     def offset(self, name: str, partition: int) -> int:
         end = self.topics[name].ends.get(partition, 0) if name in self.topics else 0
         return self.mostly(self.rng.randint(0, end), end, end + 1, end + 1000, -1, -2, probability=0.25)
+
+    def resumed_offset(self, name: str, partition: int, offset: int) -> int:
+        """The log start offset if a consumer at `offset` has missed only markers and aborted records. Otherwise `offset`."""
+        if not (topic := self.topics.get(name)):
+            return offset
+        start, hidden = topic.starts.get(partition, 0), topic.markers | topic.aborted
+        return max(offset, start) if all((partition, missed) in hidden for missed in range(offset, start)) else offset
 
     def note_commit(self, group: str, response: Message, transactional_id: str | None = None) -> None:
         for topic in response["Topics"].values():
