@@ -9,16 +9,20 @@ SET, DELETE, APPEND, SUBTRACT = range(4)
 ON_TOPIC, STATIC, DEFAULT = 1, 4, 5
 
 
+def nullable_string(value: str | None) -> bytes:
+    return b"\xff\xff" if value is None else string(value)
+
+
 def alter(wire: Wire, topic: str, *changes: tuple[str, int, str | None]) -> tuple[int, str]:
     """Sends IncrementalAlterConfigs, and returns the error code and message."""
-    body = b"".join(string(name) + bytes([operation]) + (b"\xff\xff" if value is None else string(value)) for name, operation, value in changes)
+    body = b"".join(string(name) + bytes([operation]) + nullable_string(value) for name, operation, value in changes)
     response = wire.call(44, 0, struct.pack(">ib", 1, 2) + string(topic) + struct.pack(">i", len(changes)) + body + b"\0")
     return response.take("iih")[2], response.string()
 
 
-def replace(wire: Wire, topic: str, configs: Mapping[str, str]) -> tuple[int, str]:
+def replace(wire: Wire, topic: str, configs: Mapping[str, str | None]) -> tuple[int, str]:
     """Sends AlterConfigs, and returns the error code and message."""
-    body = b"".join(string(name) + string(value) for name, value in configs.items())
+    body = b"".join(string(name) + nullable_string(value) for name, value in configs.items())
     response = wire.call(33, 0, struct.pack(">ib", 1, 2) + string(topic) + struct.pack(">i", len(configs)) + body + b"\0")
     return response.take("iih")[2], response.string()
 

@@ -61,6 +61,14 @@ class Configs(unittest.TestCase):
             self.assertEqual(alter(self.wire, "whole", ("retention.ms", SET, "5000"), change)[0], code, change)
         self.assertEqual(self.options("whole"), options)
 
+    def test_a_null_value_is_reported_before_an_invalid_value_or_an_unknown_topic(self):
+        self.assertEqual(create(self.wire, "nulls", {}), OK)
+        refused = INVALID_REQUEST, "the topic config `retention.ms` is null"
+        for topic in "nulls", "missing":
+            self.assertEqual(alter(self.wire, topic, ("flush.ms", APPEND, "1"), ("retention.ms", SET, None)), refused)
+            self.assertEqual(replace(self.wire, topic, {"segment.ms": "0", "retention.ms": None}), refused)
+        self.assertEqual(alter(self.wire, "nulls", ("retention.ms", DELETE, None)), OK)
+
     def test_lists_are_appended_to_and_subtracted_from(self):
         self.assertEqual(create(self.wire, "lists", {}), OK)
         for operation, value, stored, cleanup in (APPEND, "compact,delete", "delete,compact", "compact,delete"), (SUBTRACT, "delete", "compact", "compact"):

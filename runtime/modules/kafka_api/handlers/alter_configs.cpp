@@ -21,6 +21,27 @@ enum class ConfigOperation : std::int8_t { kSet, kDelete, kAppend, kSubtract };
 
 using ConfigChange = IncrementalAlterConfigsRequest::AlterConfigsResource::AlterableConfig;
 
+bool lacks_value(const ConfigChange& change) {
+  return !change.value && static_cast<ConfigOperation>(change.config_operation) != ConfigOperation::kDelete;
+}
+
+bool lacks_value(const AlterConfigsRequest::AlterConfigsResource::AlterableConfig& config) {
+  return !config.value;
+}
+
+// As in Kafka, these errors take precedence over an unknown topic and over an invalid value of any config.
+template <typename Resource>
+Outcome<void> check_config_list(const Resource& resource) {
+  std::set<std::string_view> names;
+  for (const auto& config : resource.configs) {
+    if (!names.insert(config.name).second) return refuse(ErrorCode::kInvalidRequest, "the request names a config twice");
+    if (lacks_value(config))
+      return refuse(ErrorCode::kInvalidRequest, fmt::format("the topic config `{}` is null", clean_text(config.name, 100)));
+  }
+  return {};
+}
+
+// `change` has passed check_config_list().
 Outcome<void> change_config(const Broker& broker, client::TopicOptions& options, const ConfigChange& change) {
   const auto operation = static_cast<ConfigOperation>(change.config_operation);
   if (operation == ConfigOperation::kDelete) {
@@ -28,7 +49,6 @@ Outcome<void> change_config(const Broker& broker, client::TopicOptions& options,
     return {};
   }
   const std::string shown = clean_text(change.name, 100);
-  if (!change.value) return refuse(ErrorCode::kInvalidRequest, fmt::format("the topic config `{}` is null", shown));
   if (operation == ConfigOperation::kSet) return set_config(options, change.name, *change.value);
   if (operation != ConfigOperation::kAppend && operation != ConfigOperation::kSubtract)
     return refuse(ErrorCode::kInvalidRequest, fmt::format("the operation {} is unknown", change.config_operation));
@@ -83,9 +103,7 @@ template <typename Request, typename Resource>
 Outcome<void> alter_resource(const Broker& broker, const Call<Request>& call, const TopicSet& topics, const Resource& resource) {
   if (resource.resource_type != kTopicResource)
     return refuse(ErrorCode::kInvalidRequest, "only topic configs can be changed; the broker's settings are in sluice.toml");
-  std::set<std::string_view> names;
-  if (!std::ranges::all_of(resource.configs, [&](const auto& config) { return names.insert(config.name).second; }))
-    return refuse(ErrorCode::kInvalidRequest, "the request names a config twice");
+  if (auto checked = check_config_list(resource); !checked) return checked;
   if (resource.resource_name.empty()) return refuse(ErrorCode::kInvalidRequest, "the request names no topic");
   const auto topic = find_topic(topics, *call.caller, http::Role::kAdmin, resource.resource_name);
   if (!topic) return std::unexpected(topic.error());
