@@ -143,6 +143,10 @@ def make_job(rng, debezium, is_old=False):
 
     steps = debezium_transforms(rng, is_old) if debezium else []
     steps += [kafka_transform(rng, list(columns)) for _ in range(rng.randint(0, 1) if debezium else rng.randint(1, 3))]
+    # If a struct already has a rename's new name, Connect fills that field from the old name, even if it is missing or excluded.
+    for number, step in enumerate(steps):
+        if schemas and "renames" in step:
+            step["renames"] += str(number)
     # Sluice fails an envelope whose column Connect would pass in the clear, so only its key can be compared.
     is_envelope = debezium and not any(step["type"].endswith("ExtractNewRecordState") for step in steps)
     if is_envelope and ("MaskField" in steps[-1]["type"] or "exclude" in steps[-1]):
@@ -256,6 +260,17 @@ class SameResults(unittest.TestCase):
 
     def test_kafka_transforms(self):
         self.compare([make_job(self.rng, False) for _ in range(400)])
+
+    def test_missing_fields_join_a_map_in_the_same_order(self):
+        formats = {f"{end}{side}_format": json_converter(self.rng, False) for end in ("input", "output") for side in ("", "_key")}
+        records = [{"origin_timestamp_us": 10**15, "headers": [], "payload": payload} for payload in ("{}", '{"line": 1}', '{"a": 1, "id": 2}')]
+        jobs = []
+        for count in range(2, len(COLUMNS) + 1):
+            names = self.rng.sample(list(COLUMNS), count)
+            for step in ({"type": CONNECT + "transforms.MaskField$Value", "fields": ",".join(names)},
+                         {"type": CONNECT + "transforms.Cast$Value", "spec": ",".join(f"{name}:string" for name in names)}):
+                jobs.append({"connector": formats | {"transforms": [step]}, "topic": TOPIC, "records": records})
+        self.compare(jobs)
 
     def test_debezium_transforms(self):
         self.compare([make_job(self.rng, True) for _ in range(100)])

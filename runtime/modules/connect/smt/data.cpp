@@ -38,6 +38,18 @@ std::uint32_t java_hash(std::string_view text) {
   return hash;
 }
 
+template <typename Entry, typename KeyOf>
+void order_by_bucket(std::span<Entry> entries, std::size_t capacity, KeyOf key_of) {
+  std::size_t buckets = std::bit_ceil(capacity);
+  while (entries.size() * 4 > buckets * 3) buckets *= 2;
+  std::multimap<std::size_t, Entry> ordered;  // keeps the order of insertion within a bucket
+  for (const Entry& entry : entries) {
+    const std::uint32_t hash = java_hash(std::invoke(key_of, entry));
+    ordered.emplace((hash ^ hash >> 16U) & (buckets - 1), entry);
+  }
+  std::ranges::transform(ordered, entries.begin(), [](const auto& entry) { return entry.second; });
+}
+
 template <typename Real>
 std::string java_real_text(Real number) {
   if (std::isnan(number)) return "NaN";
@@ -111,14 +123,11 @@ Value shallow_copy(const Value& object, Arena& arena) {
 }
 
 void order_as_hash_map(Value& map, std::size_t capacity) {
-  std::size_t buckets = std::bit_ceil(capacity);
-  while (map.fields().size() * 4 > buckets * 3) buckets *= 2;
-  std::multimap<std::size_t, Field> ordered;  // keeps the order of insertion within a bucket
-  for (const Field& field : map.fields()) {
-    const std::uint32_t hash = java_hash(field.name);
-    ordered.emplace((hash ^ hash >> 16U) & (buckets - 1), field);
-  }
-  std::ranges::transform(ordered, map.fields().begin(), [](const auto& entry) { return entry.second; });
+  order_by_bucket(map.fields(), capacity, &Field::name);
+}
+
+void order_as_hash_map(std::span<std::string_view> keys, std::size_t capacity) {
+  order_by_bucket(keys, capacity, std::identity());
 }
 
 const Schema* Schema::find(std::string_view field) const {

@@ -5,6 +5,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <span>
 #include <tuple>
 
 #include "codec/value/schema.hpp"
@@ -63,6 +64,7 @@ enum class Type : std::uint8_t {
 
 // Orders the entries as a java.util.HashMap with this initial capacity does. The bytes of a key, and so its partition, depend on it.
 void order_as_hash_map(Value& map, std::size_t capacity = 16);
+void order_as_hash_map(std::span<std::string_view> keys, std::size_t capacity = 16);
 // The capacity of a HashMap that copies `map`.
 [[nodiscard]] inline std::size_t copy_capacity(const Value& map) {
   return map.fields().empty() ? 16 : map.fields().size() * 4 / 3 + 1;

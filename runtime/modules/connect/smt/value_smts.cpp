@@ -58,7 +58,7 @@ Value java_cast(const Schema* schema, Value value, Type to, Arena& arena) {
   return real_value(to, read_real(from == Type::kFloat || from == Type::kDouble ? from : to, value.text()), arena);
 }
 
-// Replaces the named fields. In a map, a missing one is added as null.
+// Replaces the named fields. In a map, a missing one is added as null, so `names` must be in the order of Java's collection.
 template <typename Convert>
 Value with_converted(const Datum& target, const Names& names, bool use_default, Arena& arena, const Convert& convert) {
   Value out = target.copy_fields(use_default, arena);
@@ -94,6 +94,7 @@ struct CastSmt {
       smt.fields.push_back(parts.front());
       smt.types[parts.front()] = type;
     }
+    order_as_hash_map(smt.fields);
     return smt;
   }
 
@@ -139,7 +140,9 @@ Value masked_value(const Value& value, std::optional<std::string_view> replaceme
 Smt make_mask_field(Settings& settings) {
   const auto replacement = settings.find("replacement");
   if (replacement == "") settings.reject("replacement", "cannot be empty");
-  return [fields = settings.require_list("fields"), replacement, use_default = settings.use_default()](Datum& target, Message& message) {
+  Names fields = settings.require_list("fields");
+  order_as_hash_map(fields, std::max<std::size_t>(fields.size() * 4 / 3 + 1, 16));  // the capacity of a HashSet that copies a list
+  return [fields = std::move(fields), replacement, use_default = settings.use_default()](Datum& target, Message& message) {
     const auto mask = [&](std::string_view, const Datum& field) { return masked_value(field.value, replacement, message.arena); };
     target.value = with_converted(target, fields, use_default, message.arena, mask);
   };

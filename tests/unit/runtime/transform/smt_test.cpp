@@ -61,6 +61,22 @@ TEST(ConnectTransforms, SchemalessMapsHaveJavasOrder) {
   EXPECT_EQ(smt_result("", "{`id`:1,`name`:2,`a`:1e7}"), "{`a`:1.0E7,`name`:2,`id`:1}");
 }
 
+TEST(ConnectTransforms, MissingFieldsJoinAMapInJavasOrder) {
+  for (const char* const step :
+       {"{`type`:`MaskField$Value`,`fields`:`name,small`}", "{`type`:`Cast$Value`,`spec`:`name:string,small:int8`}"})
+    EXPECT_EQ(smt_result(step, "{`line`:1}"), "{`small`:null,`name`:null,`line`:1}") << step;
+}
+
+TEST(ConnectTransforms, ARenameNeedsAFreeNameOnlyIfItsFieldIsKept) {
+  const auto replace = [](const std::string& options) {
+    return smt_result("{`type`:`ReplaceField$Value`," + options + "}", order_with("{`id`:7,`day`:1}"),
+                      "`input_format`:`JsonConverter`,`output_format`:{`type`:`JsonConverter`,`schemas`:{`enable`:false}}");
+  };
+  EXPECT_EQ(replace("`renames`:`absent:id`"), "{`id`:7,`day`:1}");
+  EXPECT_EQ(replace("`renames`:`day:id`,`exclude`:`day`"), "{`id`:7}");
+  EXPECT_TRUE(replace("`renames`:`day:id`").contains("would have two fields 'id'"));
+}
+
 TEST(ConnectTransforms, AValueThatDoesNotFitItsTypeFails) {
   for (const char* const payload : {"{`id`:`7`}", "{`id`:2147483648}", "{`id`:1.5}", "{}"})
     EXPECT_TRUE(smt_result("", order_with(payload), "`input_format`:`JsonConverter`").starts_with("FAILED input_format: id: ")) << payload;
