@@ -140,7 +140,8 @@ class BesideDebezium(unittest.TestCase):
                             day date DEFAULT '2024-02-03', bare varchar(9) DEFAULT NULL, {more_columns});
             INSERT INTO t VALUES (1{', NULL' * (6 + more_columns.count(','))})""")
         exact = {"value.converter": JSON, "value.converter.replace.null.with.default": "false"}
-        unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+        # The worker runs Debezium 3.7. Without a key of 3.2 or later, Sluice drops deletes, as 3.1 does.
+        unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState", "extended.headers.enabled": "false"}
         to_key = {"transforms": "u,k", "transforms.u.replace.null.with.default": "false", "transforms.k.replace.null.with.default": "false",
                   "transforms.k.type": "org.apache.kafka.connect.transforms.ValueToKey", "transforms.k.fields": "tag", "key.converter": STRING,
                   "transforms.u.delete.tombstone.handling.mode": "rewrite"}
@@ -270,7 +271,10 @@ class SluiceAlone(unittest.TestCase):
         self.start(config_of(database))
         database.sql("DELETE FROM items; TRUNCATE parts; CREATE TABLE IF NOT EXISTS later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
         self.assertEqual([event_of(record)["op"] for record in self.sluice.records(f"shop.{database.name}.later", 1)], ["c"])
-        wait_for(lambda: "is `skipped.operations`" in str(self.sluice.status("job")["conditions"]), "the note")
+        (hint,) = wait_for(lambda: [condition["hint"] for condition in self.sluice.status("job")["conditions"]
+                                    if condition["code"] == "debezium.skipped_truncate"], "the note")
+        self.assertIn("`skipped.operations=none`", hint)
+        self.assertNotRegex(hint, "skipped_operations|truncate_events")
         self.assertEqual(warnings_of(self.sluice, "job"), {})
 
     def test_a_signal_takes_effect_once_and_a_filtered_one_is_reported(self):
