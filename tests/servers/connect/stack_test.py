@@ -34,12 +34,15 @@ class BesideConnect(unittest.TestCase):
         stack.run(name, config)
         self.addCleanup(stack.delete, name)
 
+    def assert_no_warnings(self):
+        for name in self.sluice.keys:
+            self.assertEqual([each for each in self.sluice.status(name)["conditions"] if each["severity"] != "info"], [])
+
     def compare(self, job):
         """Returns the result that `job` has on both stacks."""
         ours = job(self.sluice)
         self.assertEqual(ours, job(self.connect))
-        for name in self.sluice.keys:
-            self.assertEqual([each for each in self.sluice.status(name)["conditions"] if each["severity"] != "info"], [])
+        self.assert_no_warnings()
         return ours
 
     def replicate(self, stack, source, schema, migration):
@@ -86,6 +89,9 @@ class BesideConnect(unittest.TestCase):
         wait_for(lambda: any("NULL was replaced" in str(self.sluice.status(name)) for name in self.sluice.keys), "the notice")
 
     def test_tables_that_are_created_while_a_filtered_source_is_stopped(self):
+        """Debezium loses the rows from before a table was published. Sluice cannot tell whether a table has any, so it reads each once."""
+        tables = "t_plain", "t_published_late", "t_published"
+
         def job(stack):
             def events(table):
                 found = [record.json()[1]["payload"] for record in stack.read(f"{name}.public.{table}")]
@@ -104,12 +110,19 @@ class BesideConnect(unittest.TestCase):
             source.sql("CREATE TABLE t_plain (id int PRIMARY KEY); CREATE TABLE t_published (id int PRIMARY KEY);"
                        "ALTER PUBLICATION own ADD TABLE t_published; INSERT INTO t_plain VALUES (1); INSERT INTO t_published VALUES (1);"
                        "ALTER TABLE t_published ADD n int; INSERT INTO t_published VALUES (2)")
+            source.sql("BEGIN; CREATE TABLE t_published_late (id int PRIMARY KEY); INSERT INTO t_published_late VALUES (1);"
+                       "ALTER PUBLICATION own ADD TABLE t_published_late; INSERT INTO t_published_late VALUES (2); COMMIT")
             stack.call("PUT", f"/connectors/{name}/resume")
             wait_for(lambda: "t_plain" in source.sql("SELECT tablename FROM pg_publication_tables WHERE pubname = 'own'"), "the publication", 300, 0.1)
-            source.sql("INSERT INTO t_plain VALUES (9); INSERT INTO t_published VALUES (9)")
-            return [wait_for(lambda table=table: events(table), "the last row", 300, 0.5) for table in ("t_plain", "t_published")]
+            for table in tables:
+                if stack is self.sluice:  # An unfinished snapshot could read the next row too.
+                    stack.daemon.wait_for_log(f'"{table}" is complete')
+                source.sql(f"INSERT INTO {table} VALUES (9)")
+            return [wait_for(lambda table=table: events(table), "the last row", 300, 0.5) for table in tables]
 
-        self.assertEqual(self.compare(job), [["c9"], ["c1", "c2", "c9"]])
+        self.assertEqual(job(self.sluice), [["r1", "c9"], ["c2", "r1", "r2", "c9"], ["c1", "c2", "r1", "r2", "c9"]])
+        self.assertEqual(job(self.connect), [["c9"], ["c2", "c9"], ["c1", "c2", "c9"]])
+        self.assert_no_warnings()
 
     def test_an_outbox_sends_each_message_once_and_gets_no_topic(self):
         def job(stack):
