@@ -146,6 +146,13 @@ class Tables(SqliteCase):
         self.load("id,v\n1,c\n", "--upsert")
         self.assertEqual(self.query("SELECT id, t.v FROM child LEFT JOIN t USING (id)"), [(1, "c"), (9, None)])
 
+    def test_a_missing_table_or_column_names_the_option_that_creates_it(self):
+        for cause in "does not exist", "has no column":
+            refusal = self.rejection("id,v\n1,a\n", "--destination-option", "create_tables=false")
+            self.assertIn(cause, refusal)
+            self.assertIn("--destination-option create_tables=", refusal)
+            self.script("CREATE TABLE IF NOT EXISTS t (id)")
+
     def test_names_stay_text(self):
         self.load('rowid,a`b,"c""?1",select\n5,a,b,c\n', "--table", "x`; --")
         self.load('rowid,a`b,"c""?1",select\n5,d,e,f\n', "--table", "x`; --", "--upsert", "--key", "rowid")

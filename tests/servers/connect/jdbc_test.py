@@ -78,6 +78,19 @@ class Cases:
         self.expect_problem("`auto.evolve=true`")
         self.assertEqual(self.rows(f"SELECT * FROM {self.name}"), [f"{self.name}|0|0|5"])
 
+    def test_a_missing_table_names_the_key_that_creates_it(self):
+        self.start(SINK, topics=self.name, auto_evolve="true")
+        self.sluice.produce(self.name, [(None, struct([ID], {"id": 5}))])
+        self.expect_problem("`auto.create=true`")
+        self.assertFalse(self.columns(self.name))
+
+    def test_a_missing_key_column_names_the_key_that_adds_it(self):
+        self.db.sql("CREATE TABLE t (other int PRIMARY KEY)")
+        self.start(SINK, topics=self.name, insert_mode="upsert", pk_mode="record_key", delete_enabled="true", table_name_format="t")
+        self.sluice.produce(self.name, [(struct([ID], {"id": 5}), None)])
+        self.expect_problem("has no column")
+        self.expect_problem("`auto.evolve=true`")
+
     def test_old_rows_get_the_defaults_of_added_columns(self):
         self.start(SINK, topics=self.name, auto_create="true", auto_evolve="true", table_name_format="t")
         added = [field("n", "int32", default=-7), field("ok", "boolean", default=True), field("s", "string", default="it's \\ é); --"),

@@ -9,6 +9,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/mysql/read_ahead.hpp"
+#include "connectors/lib/sql/creation_hints.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
@@ -30,7 +31,23 @@ std::string shorten(std::string name) {
   return fmt::format("{}_{:08x}", name.substr(0, kept), static_cast<std::uint32_t>(cdc::Fingerprint().add(name).value()));
 }
 
+std::string missing_column_text(const Table& table, std::string_view name) {
+  return fmt::format("table {} has no column {}", table.quoted(), quote_name(name));
+}
+
 }  // namespace
+
+void explain_missing_table(const mysql::ServerError& error, const Settings& settings) {
+  // A planned load has created its table in an earlier step.
+  if (error.number() != ER_NO_SUCH_TABLE || settings.may_create_table() || settings.load.has_plan()) return;
+  throw mysql::ServerError(error.outcome().text, error.number(), std::string(error.sqlstate()), sql::missing_table_hint(settings));
+}
+
+const Column& essential_column(const Table& table, std::string_view name, const Settings& settings) {
+  if (const Column* const column = table.find(name)) return *column;
+  throw ConnectorError("mysql.setup", missing_column_text(table, name),
+                       {.hint = sql::missing_column_hint(settings, /*is_essential=*/true)});
+}
 
 ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Context& context)
     : sql_(sql), settings_(settings), context_(context) {
@@ -43,7 +60,12 @@ const Table& ChangeWriter::table(std::string_view name, Connection& catalog) {
   auto found = tables_.find(name);
   if (found == tables_.end()) {
     check_name(name);
-    found = tables_.try_emplace(std::string(name), catalog, name).first;
+    try {
+      found = tables_.try_emplace(std::string(name), catalog, name).first;
+    } catch (const mysql::ServerError& error) {
+      explain_missing_table(error, settings_);
+      throw;
+    }
   }
   used_.insert(&found->second);
   return found->second;
@@ -95,7 +117,7 @@ void ChangeWriter::prepare(const Table& table, RowChange& change, const TableSch
   if (change.match_whole_row) {
     find_columns(table, change.match);
   } else {
-    for (Field& field : change.match) field.column = &table.require(field.name);
+    for (Field& field : change.match) field.column = &essential_column(table, field.name, settings_);
   }
   find_columns(table, change.values);
   if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
@@ -190,10 +212,10 @@ void ChangeWriter::warn_about_collation(const Table& table) const {
 
 void ChangeWriter::find_columns(const Table& table, std::vector<Field>& fields) const {
   for (Field& field : fields) {
-    field.column = field.is_payload ? &table.require(field.name) : table.find(field.name);
+    field.column = field.is_payload ? &essential_column(table, field.name, settings_) : table.find(field.name);
     if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
-    const std::string text = fmt::format("table {} has no column {}", table.quoted(), quote_name(field.name));
-    const ErrorDetail detail{.hint = "Add the column, or set `ignore_unknown_fields`."};
+    const std::string text = missing_column_text(table, field.name);
+    const ErrorDetail detail{.hint = sql::missing_column_hint(settings_, /*is_essential=*/false)};
     // A column that was added at the source is in every later event, so a mirror waits.
     if (settings_.mode != Mode::kCdc) throw RecordError("mysql.record", text, detail);
     throw ConnectorError("mysql.setup", text, detail);

@@ -19,6 +19,11 @@ namespace sluice::mysql_sink {
 inline constexpr const char* kKeylessSourceHint =
     "Give the source's table a primary key, or create the target's table with an additional AUTO_INCREMENT key.";
 
+// Throws the error again with a hint if it reports a missing table that the sink may not create.
+void explain_missing_table(const mysql::ServerError& error, const Settings& settings);
+// The column of a key or of the payload. Throws ConnectorError if the table lacks it.
+const Column& essential_column(const Table& table, std::string_view name, const Settings& settings);
+
 // Matches the fields of a change with the columns of its table, and writes it. Caches the definitions of tables.
 class ChangeWriter {
  public:

@@ -50,8 +50,13 @@ void SinkSession::execute(const std::string& statement) {
 
 void SinkSession::check() {
   if (!settings_.table_or("").empty() && !settings_.create_tables) {
-    const Table table(sql_, settings_.table);
-    if (!settings_.payload_column.empty()) std::ignore = table.require(settings_.payload_column);
+    try {
+      const Table table(sql_, settings_.table);
+      if (!settings_.payload_column.empty()) essential_column(table, settings_.payload_column, settings_);
+    } catch (const mysql::ServerError& error) {
+      explain_missing_table(error, settings_);
+      throw;
+    }
   }
   if (sql_.query("SELECT 1 FROM DUAL WHERE @@innodb_flush_log_at_trx_commit IN (0, 2)").empty()) return;
   context_.set_condition({.code = "mysql.durability",

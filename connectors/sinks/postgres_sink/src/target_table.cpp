@@ -10,6 +10,7 @@
 #include "column_types.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
+#include "connectors/lib/sql/creation_hints.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "enum_types.hpp"
@@ -219,9 +220,7 @@ bool TargetTable::has_text_column(std::string_view name) const {
 
 void TargetTable::require_exists() const {
   if (exists_) return;
-  throw ConnectorError(
-      "postgres.setup", fmt::format("table {} does not exist", sql_name_),
-      {.hint = config_.create_tables ? "Create it, or remove `create_scope`." : "Create it, or set `create_tables = true`."});
+  throw ConnectorError("postgres.setup", fmt::format("table {} does not exist", sql_name_), {.hint = sql::missing_table_hint(config_)});
 }
 
 std::string TargetTable::choose_type(const TableColumn& wanted, bool has_database_text) {
@@ -306,8 +305,7 @@ void TargetTable::require_columns(const RowChange& change) const {
       const bool is_essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
       if (column(field.name) != nullptr || (config_.ignore_unknown_fields && !is_essential)) continue;
       const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
-      const ErrorDetail detail{.hint = config_.create_tables ? "Add the column, or remove `create_scope`."
-                                                             : "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
+      const ErrorDetail detail{.hint = sql::missing_column_hint(config_, is_essential)};
       // After a schema change at the source, every following record would fail too.
       if (is_essential || !change.source_columns.empty() || config_.mode == Mode::kCdc)
         throw ConnectorError("postgres.setup", text, detail);

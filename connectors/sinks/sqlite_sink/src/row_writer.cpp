@@ -203,14 +203,17 @@ const sql::Column* RowWriter::column(std::string_view name) const {
 
 void RowWriter::define() {
   const bool exists = table_.exists();
-  if (!exists && !rules_.alters) throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it."});
+  if (!exists && !rules_.alters)
+    throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it, or set `create_tables = true`."});
   for (const sql::PlannedColumn& planned : planner_.plan(change_, &description_, exists ? this : nullptr).columns) {
     if (sql::has_character(planned.wanted.name, '\0')) reject_row("a column's name cannot have a NUL character");
     const Column added{.name = planned.wanted.name, .declared = declared_type(planned.wanted.type)};
     exists ? add_column(database_, table_, added) : table_.columns.push_back(added);
   }
   for (const sql::Field& field : change_.values) {
-    if (table_.find(field.name) == nullptr) reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field.name)));
+    if (table_.find(field.name) != nullptr) continue;
+    reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field.name)),
+               rules_.alters ? "Add the column." : "Add the column, or set `create_tables = true`.");
   }
   if (exists) return;
   if (change_.values.empty()) reject_row("the first row of a table has no fields");
