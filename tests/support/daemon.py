@@ -245,6 +245,15 @@ class Daemon:
         assert code == 0, f"{words} exited with {code}\n{out[-4000:]}{err}"
         return out
 
+    def seek(self, key: str, *words: Word) -> None:
+        """A seek restarts the connector, and is refused until an earlier restart has ended."""
+        def is_accepted() -> bool:
+            code, out, err = self.run("connector", "seek", key, *words)
+            assert code == 0 or "[pipeline.busy]" in err, f"the seek exited with {code}\n{out}{err}"
+            return code == 0
+
+        wait_for(is_accepted, f"{key} to accept a seek")
+
     def run_json(self, *words: Word, stdin: str | bytes | None = None) -> Any:
         return json.loads(self.command(*words, "--json", stdin=stdin))
 

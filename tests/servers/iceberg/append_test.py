@@ -223,20 +223,20 @@ class Commits(SinkCase):
         for operation in ("compact", "compact", "expire"):
             self.table.engine(operation)
         self.assertEqual(len(self.table.metadata()["snapshots"]), 1)
-        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.daemon.seek("lake", "--offset", "earliest")
         self.write_numbers(4, 5)
         self.table.engine("remove_property", "sluice.checkpoint.lake")
-        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.daemon.seek("lake", "--offset", "earliest")
         self.write_numbers(5, 6)
         self.assertEqual((self.table.values("n"), sorted(self.conditions())), (list(range(6)), ["iceberg.seek_ignored"]))
 
     def test_a_backward_seek_is_shown_until_it_is_acknowledged(self):
         self.start()
         self.write_numbers(0, 3)
-        self.daemon.command("connector", "seek", "lake", "--offset", "3")
+        self.daemon.seek("lake", "--offset", "3")
         self.write_numbers(3, 4)
         self.assertEqual(self.conditions(), {})
-        self.daemon.command("connector", "seek", "lake", "--offset", "1")
+        self.daemon.seek("lake", "--offset", "1")
         self.write_numbers(4, 5)
         self.start()
         self.assertIn("set `table` to a new name", self.conditions()["iceberg.seek_ignored"]["hint"])
@@ -247,7 +247,7 @@ class Commits(SinkCase):
     def test_a_problem_outlasts_the_data_directory(self):
         self.start()
         self.write_numbers(0, 3)
-        self.daemon.command("connector", "seek", "lake", "--offset", "1")
+        self.daemon.seek("lake", "--offset", "1")
         self.write_numbers(3, 4)
         self.assertEqual(self.daemon.stop(), 0)
         self.daemon = self.new_daemon()
@@ -263,7 +263,7 @@ class Commits(SinkCase):
         self.daemon.kill()
         self.deploy(url=f"http://127.0.0.1:{reserve_port()}")  # the sink must not see the offset before the seek
         self.daemon.start()
-        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.daemon.seek("lake", "--offset", "earliest")
         self.start()
         self.write_numbers(3, 4)
         self.assertEqual((self.table.values("n"), list(self.conditions())), ([0, 1, 2, 3], ["iceberg.seek_ignored"]))
@@ -317,7 +317,7 @@ class Commits(SinkCase):
         self.daemon.command("connector", "pause", "lake")
         self.deploy(table="again")
         self.daemon.command("reload")
-        self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
+        self.daemon.seek("lake", "--offset", "earliest")
         self.daemon.command("connector", "resume", "lake")
         self.wait(lambda: LakeTable(self.namespace, "again").values("n") == [0, 1, 2], "a new table to get every record")
 
@@ -499,7 +499,7 @@ class Upserts(SinkCase):
                    mode="upsert", columns__n=kind)
         self.daemon.command("connector", "pause", "lake")
         if partition is not None:
-            self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", offset)
+            self.daemon.seek("lake", "--partition", str(partition), "--offset", offset)
 
     def resume(self, records):
         self.daemon.command("connector", "resume", "lake")
@@ -518,7 +518,7 @@ class Upserts(SinkCase):
             self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events",
                                 stdin="".join(f'{{"id": {key}, "n": {n}}}\n' for key, n in rows.items()))
             if partition:
-                self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", "latest")
+                self.daemon.seek("lake", "--partition", str(partition), "--offset", "latest")
         self.resume(2005)
         self.start_paused(1)
         self.resume(2005)
@@ -539,7 +539,7 @@ class Upserts(SinkCase):
         self.start_paused(None)
         for partition, key, n in (1, 7, 1 << 40), (0, 7, 1), (1, 7, "never"), (1, 8, 1):
             self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events", stdin=json.dumps({"id": key, "n": n}) + "\n")
-        self.daemon.command("connector", "seek", "lake", "--partition", "1", "--offset", "latest")
+        self.daemon.seek("lake", "--partition", "1", "--offset", "latest")
         self.resume(4)
         self.start_paused(1, options='batching.flush_interval = "2s"')
         self.resume(4)
@@ -563,7 +563,7 @@ class Upserts(SinkCase):
         [offset] = (each["committed_next"] for each in self.status()["partitions"] if each["partition"] == 1)
         produce(2, range(100))
         produce(2, range(100, 200))
-        self.daemon.command("connector", "seek", "lake", "--partition", "1", "--offset", "latest")
+        self.daemon.seek("lake", "--partition", "1", "--offset", "latest")
         self.resume(400)
         self.assertIn(1, self.table.values("n"))
         self.remove_key_files()

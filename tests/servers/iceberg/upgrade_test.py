@@ -31,7 +31,7 @@ class Backlog(SinkCase):
     def read(self, offset=None):
         """`offset` is where partition 1 continues."""
         if offset:
-            self.daemon.command("connector", "seek", "lake", "--partition", "1", "--offset", offset)
+            self.daemon.seek("lake", "--partition", "1", "--offset", offset)
         self.daemon.command("connector", "resume", "lake")
         self.wait(lambda: sum(each["committed_next"] for each in self.status()["partitions"]) == self.records, "the sink to commit")
 
