@@ -37,8 +37,16 @@ class Entry:
         return self.history.last_pass.seconds if self.history.last_pass else None
 
 
+def rank(entry: Entry) -> tuple[State, str]:
+    """A check that has never passed is the oldest. It follows those that changed after a pass, which test the work at hand."""
+    passed = entry.history.last_pass
+    if passed:
+        return entry.state, passed.time
+    return (State.FAILED if entry.state == State.FAILED else State.UNTESTED), ""
+
+
 def queue(checks: Iterable[Check], histories: dict[str, History]) -> list[Entry]:
-    """Orders the checks by their state, and then by the time of their last pass."""
+    """Returns the checks in their order. Without a pass, a check counts as changed if its files have changed in this version."""
     version_start = output_of("git", "log", "-1", "--format=%H", "--", VERSION).strip()
 
     @cache
@@ -56,7 +64,7 @@ def queue(checks: Iterable[Check], histories: dict[str, History]) -> list[Entry]
 
     known = [(check, histories.get(check.name, History())) for check in checks]
     entries = [Entry(check, state_of(check, history), history) for check, history in known]
-    return sorted(entries, key=lambda entry: (entry.state, entry.history.last_pass.time if entry.history.last_pass else ""))
+    return sorted(entries, key=rank)
 
 
 def release_blockers(checks: Iterable[Check]) -> list[str]:

@@ -99,8 +99,9 @@ class Order(Repository):
     def test_changed_checks_run_before_the_oldest(self):
         for name, time in (("a", "2021"), ("b", "2020"), ("c", "2022")):
             self.note_pass(name, time)
-        self.commit({"connectors/c/sink.cpp": ""})
-        self.assertEqual(list(self.run_queue()), ["c", "b", "a"])
+        self.checks.append(check("new"))
+        self.commit({"connectors/c/sink.cpp": "", "connectors/new/sink.cpp": ""})
+        self.assertEqual(list(self.run_queue()), ["c", "new", "b", "a"])
 
     def test_a_run_continues_with_the_checks_that_did_not_fit(self):
         for name, seconds in (("a", 1), ("b", 1000), ("c", 1)):
