@@ -243,6 +243,8 @@ void MirrorTransaction::route_marker(const Event& event) {
     target_.note_marker(info, event.marker, event.source.columns);
   for (const auto& [key, listed] : tables_.current(info.id)) {
     if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
+    // The table's old name remains while the start of the new name's snapshot is held.
+    if (listed.source != info.label() && listed.version < info.version && event.marker != MarkerKind::kGone) continue;
     if (listed.has_foreign_rows && event.marker == MarkerKind::kMerge) mirror_.release(tables_.lock(key));  // the next row checks again
     if (listed.refused && event.marker != MarkerKind::kGone) continue;
     if (TrackedTable& table = tables_.lock(key); owned(table)) dispatch(key, table, nullptr, event);
@@ -354,6 +356,7 @@ bool MirrorTransaction::retire_if_renamed(TrackedTable& table, const TargetName&
              .generation = later.generation,
              .version = later.version,
              .retired = true};
+    target_.note_skipped_name(table);
     return true;
   }
   return false;

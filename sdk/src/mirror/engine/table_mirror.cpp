@@ -312,6 +312,7 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, Refill 
   const EventSource*& followed = followed_[&table];
   if (followed == &source && refill == Refill::kNone) return;
   followed = &source;
+  if (table.reloading) target_.check_reload(table);
   const TargetState before{table.identity, table.revision};
   follow_columns(table, source, refill, initial_values);
   if (table.identity != before.identity) table.computed.clear();

@@ -53,7 +53,14 @@ void narrow_key(TableFacts& facts, const Layout& layout, const Wanted& wanted) {
 std::optional<TableFacts> Definitions::inspect(const std::string& table) {
   work_.note_use(table);
   if (const std::string to = work_.layouts.get(table).moved_to; !to.empty() && work_.layouts.get(to).moves_from == table) finish_rename(to);
-  if (!work_.layouts.get(table).moves_from.empty()) finish_rename(table);
+  if (const std::string from = work_.layouts.get(table).moves_from; !from.empty()) {
+    // A rename is in force once both layouts have it. Otherwise the old table may have moved elsewhere, or have another source by now.
+    if (work_.layouts.reload(from).moved_to == table) {
+      finish_rename(table);
+    } else {
+      work_.layouts.save(table, {});
+    }
+  }
   auto facts = work_.inspect(table);
   const Layout& layout = work_.layouts.get(table);
   if (facts && !layout.identity.empty() && (layout.swapped_identity.empty() || layout.swapped_identity == facts->identity)) {
@@ -91,6 +98,7 @@ void Definitions::create(const Wanted& wanted) {
   }
   // The claims end with the table.
   const Layout& old = work_.layouts.get(name);
+  if (old.is_outdated && !old.has_staging) work_.target.drop(work_.layouts.staging(name));  // of an interrupted redefine
   const Layout fresh{.has_staging = old.has_staging,
                      .staging_identity = old.staging_identity,
                      .native_types = old.has_staging ? old.native_types : work_.options.native_types};
@@ -150,6 +158,7 @@ void Definitions::rename(const std::string& from, const std::string& to) {
   moved.moves_from = from;
   moved.moved_to.clear();
   moved.claims.clear();
+  moved.staging_identity.clear();
   work_.layouts.save(to, moved);
   finish_rename(to);
 }
@@ -205,7 +214,6 @@ void Definitions::drop_staging(const std::string& table) {
   work_.barrier(table);
   Layout layout = work_.layouts.get(table);
   layout.has_staging = false;
-  layout.staging_identity.clear();
   work_.layouts.save(table, layout);
   work_.target.drop(work_.layouts.staging(table));
 }

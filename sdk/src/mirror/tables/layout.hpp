@@ -18,7 +18,7 @@ struct Layout {
   std::string source = {};                  // schema.table of the last writer
   std::string topic = {};
   bool has_staging = false;
-  std::string staging_identity = {};  // until its publication begins
+  std::string staging_identity = {};  // until its publication begins; it stays if the reload is given up
   bool is_outdated = false;           // `columns` describes only the staging table, which must replace the table
   std::string moves_from = {};        // the old name, during a rename
   std::string moved_to = {};          // the new name; the other members then describe the table there

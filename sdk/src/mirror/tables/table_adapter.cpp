@@ -112,12 +112,29 @@ void TableAdapter::ignore_truncate(const Copy& copy, std::uint64_t offset) {
 void TableAdapter::note_abandoned(const TrackedTable& table) {
   work_.state.set(kAdoptedEntries + table.source, std::nullopt);
   work_.marks.clear(copy_of(table));
-  if (!definitions_.inspect(table.target.table)) return;
-  definitions_.drop_staging(table.target.table);
+  const bool exists = definitions_.inspect(table.target.table).has_value();
+  // An attempt that did not commit may have created a staging table before the target was dropped.
+  if (exists || work_.inspect(work_.layouts.staging(table.target.table).name)) definitions_.drop_staging(table.target.table);
+  if (!exists) return;
   work_.marks.add(dropped_mark(copy_of(table)));
   Layout layout = work_.layouts.get(table.target.table);
   if (layout.source == table.source) layout.source.clear();
   work_.layouts.save(table.target.table, layout);
+}
+
+// The layout is stored before the target is created or renamed.
+void TableAdapter::note_skipped_name(const TrackedTable& table) {
+  work_.marks.clear(copy_of(table));
+  const Layout& layout = work_.layouts.get(table.target.table);
+  const auto is_own = [&](const auto& claim) { return claim.first.substr(1).starts_with(work_.state.prefix()); };
+  if (layout.source_id != table.origin + '/' + table.id || !std::ranges::all_of(layout.claims, is_own)) return;
+  work_.flush();  // the rejection of an earlier row must not be caught below
+  try {
+    note_abandoned(table);
+  } catch (const OutcomeError& error) {
+    if (!is_table_fault(error)) throw;
+    work_.marks.add(dropped_mark(copy_of(table)));
+  }
 }
 
 bool TableAdapter::has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) {
@@ -146,6 +163,28 @@ void TableAdapter::check_single_writer(const Wanted& wanted) {
                        {.hint = "Give each table its own target, for example with {topic}. If the other table is gone, drop the target."});
 }
 
+// Call before a new snapshot changes the tables that the queued events need.
+void TableAdapter::stop_retries(const std::string& table) {
+  const bool is_queued = work_.origin.name.empty();
+  if (is_queued || work_.atomicity == Atomicity::kTransaction) return;
+  work_.state.set_committed(kRefillingEntries + table, "");
+  work_.checkpoint();
+}
+
+// Ends the problems that a snapshot cures.
+void TableAdapter::begin_refill(const TrackedTable& table) {
+  const std::string& name = table.target.table;
+  work_.settle_reports(name);
+  if (table.frozen) stop_retries(name);
+  // The start of an earlier reload may have been held, and discarded with its queue.
+  const Layout& layout = work_.layouts.get(name);
+  if (layout.has_staging || (layout.is_known && work_.inspect(work_.layouts.staging(name).name))) definitions_.drop_staging(name);
+  work_.marks.clear(copy_of(table));
+  work_.marks.clear(unknown_copy(table.topic));
+  work_.forget_pins(name);
+  work_.state.set(kAdoptedEntries + table.source, std::nullopt);
+}
+
 std::string TableAdapter::follow(const SchemaChange& change) {
   const TrackedTable& table = *change.table;
   const std::string& name = change.target.table;
@@ -168,16 +207,8 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   if (owner != table.source && work_.options.apply_truncates &&
       work_.state.get(kAdoptedEntries + owner) == work_.layouts.get(name).topic + ' ')
     check_single_writer(wanted);
-  const bool is_queued = work_.origin.name.empty();
-  if (change.refills && table.frozen && !is_queued && work_.atomicity != Atomicity::kTransaction) {
-    work_.state.set_committed(kRefillingEntries + name, "");
-    work_.checkpoint();
-  }
   if (change.refills) {
-    work_.marks.clear(wanted.copy);
-    work_.marks.clear(unknown_copy(table.topic));
-    work_.forget_pins(name);
-    work_.state.set(kAdoptedEntries + table.source, std::nullopt);
+    begin_refill(table);
   } else if (change.had_snapshot || !table.identity.empty()) {
     // The engine finds this too, but not when the transaction is repeated and the table has rows.
     const auto facts = definitions_.inspect(name);
@@ -210,14 +241,41 @@ std::vector<std::string> TableAdapter::missing_generated(const TargetName& targe
   return names;
 }
 
+TrackedTable TableAdapter::stored_owner(const std::string& table) const {
+  const auto stored = work_.state.get(kTrackedEntries + table);
+  return stored ? TrackedTable::decode(*stored) : TrackedTable();
+}
+
+// A rename stays uncommitted while its table is held, so the next rename can move the table on.
 bool TableAdapter::was_moved(const TargetName& target) {
-  const std::string to = work_.layouts.get(target.table).moved_to;
-  return !to.empty() && !definitions_.inspect(target.table) && definitions_.inspect(to);
+  std::string name = target.table;
+  if (work_.layouts.get(name).moved_to.empty() || definitions_.inspect(name) || stored_owner(name).retired) return false;
+  for (std::set<std::string> seen; seen.insert(name).second;) {
+    name = work_.layouts.get(name).moved_to;
+    if (name.empty()) break;
+    if (definitions_.inspect(name)) return true;
+  }
+  return false;
 }
 
 void TableAdapter::rename(const TargetName& from, const TargetName& to) {
-  work_.marks.clear({.source = work_.layouts.get(from.table).source, .target = from.table});
+  std::string source = work_.layouts.get(from.table).source;
+  // An attempt that did not commit may have abandoned the table, which removes the source from its layout.
+  if (source.empty()) source = stored_owner(from.table).source;
+  work_.marks.clear({.source = source, .target = from.table});
   definitions_.rename(from.table, to.table);
+}
+
+// Only a rename, which arrives in another topic, can drop the staging table ahead of the events that need it.
+void TableAdapter::check_reload(const TrackedTable& table) {
+  const Layout& layout = work_.layouts.get(table.target.table);
+  if (layout.has_staging || layout.staging_identity.empty()) return;
+  throw TransientError("mirror.held", fmt::format("table {} is being renamed", table.target.table));
+}
+
+void TableAdapter::drop_staging(const TargetName& target) {
+  if (!stored_owner(target.table).held.empty()) stop_retries(target.table);
+  definitions_.drop_staging(target.table);
 }
 
 void TableAdapter::finish_staging(const TrackedTable& table) {

@@ -33,6 +33,7 @@ class TableAdapter final : public Target {
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
   void note_missed_change(const TrackedTable& table) override { work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete)); }
   void note_abandoned(const TrackedTable& table) override;
+  void note_skipped_name(const TrackedTable& table) override;
   [[nodiscard]] bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
@@ -40,8 +41,9 @@ class TableAdapter final : public Target {
   void rename(const TargetName& from, const TargetName& to) override;
   [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
+  void check_reload(const TrackedTable& table) override;
   void finish_staging(const TrackedTable& table) override;
-  void drop_staging(const TargetName& target) override { definitions_.drop_staging(target.table); }
+  void drop_staging(const TargetName& target) override;
 
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
   [[nodiscard]] bool write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) override;
@@ -62,6 +64,10 @@ class TableAdapter final : public Target {
 
   // Follows the schema marker of an adopted table. Returns false if its earlier columns are unknown.
   [[nodiscard]] bool follow_traced(const cdc::TableInfo& info, std::string_view adopted, const std::vector<TrackedColumn>& columns);
+  // As of the start of the transaction. Its id is empty if there is none.
+  [[nodiscard]] TrackedTable stored_owner(const std::string& table) const;
+  void stop_retries(const std::string& table);
+  void begin_refill(const TrackedTable& table);
   void check_single_writer(const Wanted& wanted);
   void check_not_shared(const Copy& copy);
   void ignore_truncate(const Copy& copy, std::uint64_t offset);

@@ -80,6 +80,12 @@ void Workspace::barrier(const std::string& table) {
   if (unsaved_uses_.contains(table)) checkpoint();
 }
 
+void Workspace::settle_reports(const std::string& table) {
+  barrier(table);
+  // Without transactions, those records have committed.
+  if (atomicity == Atomicity::kTransaction) mark_reported(/*at_once=*/false);
+}
+
 std::string Workspace::pinned(const std::string& table, const std::string& name, const std::function<std::string()>& look_up) {
   const std::string key = pins_of(table) + name;
   std::optional<std::string> result = state.get(key);

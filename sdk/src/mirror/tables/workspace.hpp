@@ -47,6 +47,8 @@ class Workspace {
   void note_use(const std::string& table) { first_uses_.try_emplace(table, record_); }
   // Call before a definition changes. Throws CommitFirst if an earlier record of the transaction has used the table.
   void barrier(const std::string& table);
+  // A barrier, after which the rows that earlier records have missed are marked.
+  void settle_reports(const std::string& table);
   // Calls `look_up` only the first time for a table and name.
   [[nodiscard]] std::string pinned(const std::string& table, const std::string& name, const std::function<std::string()>& look_up);
   [[nodiscard]] bool has_pin(const std::string& table, const std::string& name) const;

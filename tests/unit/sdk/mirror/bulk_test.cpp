@@ -94,6 +94,16 @@ TEST_F(BulkTest, APathThroughAnUnknownTableAsksForASnapshot) {
   EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t1"));
 }
 
+TEST_F(BulkTest, APathThroughATableWhoseReloadHadNoRowsNeedsNoSnapshot) {
+  auto& parent = load({});
+  const auto& child = load({{"1", "1", "a"}});
+  parent.key = ModelSource::kAlternateId;
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  EXPECT_EQ(ids_after(child, deletion({{.column = "id", .value = "1"}}, {{.columns = {"alt"}, .table = "1", .referenced = {"id"}}})), "1");
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
 TEST_F(BulkTest, AWithheldChangeOutlastsTheReloadThatIsUnderWay) {
   auto& table = load({{"1", "1", "a"}});
   source.request_snapshot("public.t1");

@@ -154,7 +154,10 @@ void MemoryTarget::write(const Table& table, const RowOperation& operation) {
 
 void MemoryTarget::check(const MemoryTable& table, const Buffered& operation) const {
   for (const auto& [name, value] : operation.values) {
-    if (db_.rejects_poison && value.find("poison") != std::string::npos) throw RecordError("memory.value", "the value is poison");
+    if (db_.rejects_poison && value.find("poison") != std::string::npos) {
+      ++db_.rejections;
+      throw RecordError("memory.value", "the value is poison");
+    }
     if (db_.has_columns && std::ranges::count(table.columns, name, &TableColumn::name) == 0) {
       throw RecordError("memory.column", "table " + operation.table + " has no column " + name);
     }
