@@ -19,6 +19,7 @@ std::string name_of(const ModelSource::SourceTable& table, int column) {
 
 void ModelSource::emit_bulk(const SourceTable& table, const BulkChange& change) {
   history.push_back(fmt::format("bulk {} {}", table.name, change.encode()));
+  note(table, change.path.empty() ? Milestone::Kind::kBulk : Milestone::Kind::kCascade);
   mark(table, cdc::Marker::Kind::kBulk, change.encode());
 }
 

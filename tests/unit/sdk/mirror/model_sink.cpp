@@ -90,6 +90,7 @@ void ModelSink::deliver(const std::string& topic, std::size_t records_max) {
   batch.record_stride = sizeof(sluice_record);
   batch.record_count = static_cast<std::uint32_t>(count);
   batch.records = records.data();
+  attempted[topic] = std::max(attempted[topic], sent_[topic] + count);
   const Mirror::Accepted accepted = mirror_->accept(Batch(batch));
   sent_[topic] += accepted.end;
   if (!accepted.rejection) return;

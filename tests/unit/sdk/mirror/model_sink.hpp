@@ -13,6 +13,8 @@
 
 namespace sluice::mirror::simulation {
 
+using Offsets = std::map<std::string, std::size_t>;  // by topic
+
 class ModelSink {
  public:
   ModelSink(Database& database, const Topics& topics, MirrorOptions mirror_options = {}, std::uint64_t cluster_id = 1)
@@ -32,12 +34,14 @@ class ModelSink {
   void drain();
 
   [[nodiscard]] std::size_t lag(const std::string& topic) { return topics_.at(topic).size() - sent_[topic]; }
+  [[nodiscard]] const Offsets& sent() const { return sent_; }
   // Such as "mirror.held t1".
   [[nodiscard]] std::vector<std::string> conditions() const;
 
   testing::TestHost host;
   MirrorOptions options;
-  std::map<std::string, std::size_t> committed;  // by topic; the records before it are durable
+  Offsets committed;  // the records before these are durable
+  Offsets attempted;  // the mirror has never seen the records from these on
   std::vector<Outcome> dead_letters;
 
  private:
@@ -49,11 +53,15 @@ class ModelSink {
   Context context_{host.table()};
   std::unique_ptr<MemoryTarget> target_;
   std::unique_ptr<Mirror> mirror_;
-  std::map<std::string, std::size_t> sent_;
+  Offsets sent_;
   std::set<std::string> assigned_;
   std::uint64_t epoch_ = 0;
 };
 
 [[nodiscard]] std::multiset<std::string> rows_of(const Database& database, const std::string& table);
+// The name of the table that a condition is about, without its schema.
+[[nodiscard]] inline std::string table_of(const Condition& condition) {
+  return condition.subject.substr(condition.subject.find('.') + 1);
+}
 
 }  // namespace sluice::mirror::simulation

@@ -62,6 +62,16 @@ std::multiset<std::string> ModelSource::rows_of(const SourceTable& table) const 
   return rows;
 }
 
+bool ModelSource::has_table(const std::string& name) const {
+  return std::ranges::any_of(tables, [&](const auto& table) { return table.second.name == name; });
+}
+
+void ModelSource::note(const SourceTable& table, Milestone::Kind kind) {
+  const auto topic = topics.find(topic_of(table));
+  milestones.push_back(
+      {.kind = kind, .name = table.name, .topic = topic_of(table), .offset = topic == topics.end() ? 0 : topic->second.size()});
+}
+
 void ModelSource::append(const std::string& topic, LogRecord record) {
   last_step_.emplace_back(topic, record);
   topics[topic].push_back(std::move(record));
@@ -85,7 +95,8 @@ LogRecord ModelSource::describe(const SourceTable& table) const {
     info.column_ids.push_back(column.id);
     columns += fmt::format(R"({}"{}":[{},-1,{:d}])", columns.empty() ? "" : ",", column.name, column.oid, column.id == table.key);
   }
-  return {.headers = {{cdc::kColumnsHeader, '{' + columns + '}'}, {cdc::kGenerationHeader, "g"}, {cdc::kTableHeader, info.encode()}}};
+  return {.headers = {{cdc::kColumnsHeader, '{' + columns + '}'}, {cdc::kGenerationHeader, "g"}, {cdc::kTableHeader, info.encode()}},
+          .continues = in_transaction_};
 }
 
 void ModelSource::mark(const SourceTable& table, MarkerKind kind, const std::string& bulk) {
@@ -112,6 +123,7 @@ void ModelSource::emit(const SourceTable& table, Event event) {
   for (std::size_t part = 0; part < parts; ++part) {
     LogRecord piece = record;
     piece.payload = payload.substr(part * size, size);
+    piece.continues = piece.continues || part + 1 < parts;
     if (parts > 1) piece.headers.emplace_back(cdc::kPartHeader, fmt::format("{} {}", part, parts));
     append(topic_of(table), std::move(piece));
   }
@@ -177,7 +189,7 @@ void ModelSource::migrate(SourceTable& table) {
     } else if (kind == 1 && column.id > kLabel) {
       std::erase_if(table.columns, [&](const Column& other) { return other.id == column.id; });
     } else if (kind == 2) {
-      column_with(table, kAlternateId).oid = kBigintOid;
+      if (std::exchange(column_with(table, kAlternateId).oid, kBigintOid) != kBigintOid) note(table, Milestone::Kind::kRetype);
     } else {
       rename_column(table, column.id, name);
     }
@@ -201,6 +213,7 @@ void ModelSource::rename_table(SourceTable& table) {
 
 void ModelSource::drop_table(int id) {
   history.push_back("drop " + tables.at(id).name);
+  note(tables.at(id), Milestone::Kind::kGone);
   mark(tables.at(id), MarkerKind::kGone);
   std::string name = tables.at(id).name;
   for (dropped.insert(name); name.ends_with('r'); dropped.insert(name)) name.pop_back();
@@ -224,6 +237,7 @@ void ModelSource::migrate_with_snapshot(SourceTable& table) {
 }
 
 void ModelSource::reread(SourceTable& table) {
+  note(table, Milestone::Kind::kReread);
   table.covers = !table.loaded_at || table.key == 0 || pick(2) == 0;
   table.phase = Phase::kPending;
   table.is_reading = false;
@@ -245,6 +259,7 @@ void ModelSource::advance_snapshot(SourceTable& table) {
     table.unread.clear();
     for (const Values& row : table.rows) table.unread.insert(row.at(table.key == 0 ? kId : table.key));
     history.push_back(fmt::format("begin {} at {}", table.name, topics[topic_of(table)].size()));
+    note(table, Milestone::Kind::kBegin);
     return emit(table, {.op = 't', .headers = {{cdc::kMarkerHeader, cdc::Marker{.kind = MarkerKind::kBegin}.encode()}}});
   }
   for (std::size_t count = 1 + pick(4); count > 0 && !table.unread.empty(); --count) {
@@ -254,6 +269,7 @@ void ModelSource::advance_snapshot(SourceTable& table) {
     }
   }
   if (!table.unread.empty()) return;
+  note(table, Milestone::Kind::kEnd);
   mark(table, MarkerKind::kEnd);
   table.phase = Phase::kStreaming;
   table.is_reading = false;

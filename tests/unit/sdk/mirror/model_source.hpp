@@ -20,6 +20,7 @@ struct LogRecord {
   std::optional<std::string> key = {};
   std::optional<std::string> payload = {};
   std::vector<std::pair<std::string_view, std::string>> headers = {};
+  bool continues = false;  // a later record completes its event or transaction
 };
 using Topics = std::map<std::string, std::vector<LogRecord>>;
 
@@ -54,6 +55,15 @@ class ModelSource {
     std::optional<std::pair<std::string, std::size_t>> loaded_at = {};  // topic and offset after the first snapshot
   };
 
+  // A point in a topic that can cause or end a condition of the sink.
+  struct Milestone {
+    enum class Kind : std::uint8_t { kReread, kBegin, kEnd, kGone, kRetype, kBulk, kCascade };
+    Kind kind = Kind::kReread;
+    std::string name = {};  // of the table at that time
+    std::string topic = {};
+    std::size_t offset = 0;  // of the next record
+  };
+
   ModelSource(std::mt19937_64& random, bool whole_transactions) : random_(random), whole_transactions_(whole_transactions) {}
 
   SourceTable& create_table(bool has_key, int rows);
@@ -71,12 +81,14 @@ class ModelSource {
   void emit_bulk(const SourceTable& table, const cdc::BulkChange& change);
   void advance_snapshot(SourceTable& table);
 
+  [[nodiscard]] bool has_table(const std::string& name) const;
   [[nodiscard]] std::multiset<std::string> rows_of(const SourceTable& table) const;
   [[nodiscard]] static std::string anchor_of(const SourceTable& table) { return "\"anchor " + std::to_string(table.id) + '"'; }
 
   std::map<int, SourceTable> tables;
   std::set<std::string> dropped;  // the names of tables whose copies may remain
   Topics topics;
+  std::vector<Milestone> milestones;
   bool has_poison = false;
   bool has_bulk_changes = false;
   std::vector<std::string> history;
@@ -85,6 +97,7 @@ class ModelSource {
   [[nodiscard]] std::size_t pick(std::size_t count) { return random_() % count; }
   [[nodiscard]] std::string random_text();
   [[nodiscard]] std::string topic_of(const SourceTable& table) const { return whole_transactions_ ? "all" : "public." + table.name; }
+  void note(const SourceTable& table, Milestone::Kind kind);
   void change(SourceTable& table);
   void update(SourceTable& table, Values& row);
   void migrate(SourceTable& table);

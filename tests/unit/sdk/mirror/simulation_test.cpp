@@ -7,7 +7,10 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "tests/unit/sdk/mirror/model_sink.hpp"
+#include <sluice/change/fingerprint.hpp>
+#include <sluice/mirror/marks.hpp>
+
+#include "tests/unit/sdk/mirror/model_alarms.hpp"
 
 namespace sluice::mirror::simulation {
 namespace {
@@ -36,10 +39,13 @@ class Simulation {
     db_.rejects_poison = false;
     for (int round = 0; round < 4; ++round) {
       source_.finish_snapshots();
+      source_.history.emplace_back("drain");
       sink_.drain();
+      alarms_.check(/*has_maintained=*/true);
       repair();
     }
     compare();
+    check_remains();
   }
 
   [[nodiscard]] std::string describe() const {
@@ -86,13 +92,12 @@ class Simulation {
       action();
     } catch (const Crash&) {
       source_.history.emplace_back("crash");
-      interrupted_topics_ = delivered_topics_;
       has_crashed_ = false;
       sink_.stop();
     } catch (const OutcomeError& error) {
       if (error.outcome().code != "memory.outage") throw;
       source_.history.emplace_back("outage");
-      interrupted_topics_ = delivered_topics_;
+      alarms_.note_outage();
     }
   }
 
@@ -100,23 +105,26 @@ class Simulation {
     const std::size_t kind = pick(20);
     if (kind == 0) {
       db_.rejects_poison = source_.has_poison && !db_.rejects_poison;
+      source_.history.push_back(fmt::format("reject poison: {}", db_.rejects_poison));
     } else if (kind == 1) {
       drop_a_target();
     } else if (kind < 5) {
       source_.history.emplace_back("maintain");
       sink_.maintain();
+      alarms_.check(/*has_maintained=*/true);
       repair();
     } else if (kind < 9) {
+      source_.history.emplace_back("checkpoint");
       sink_.checkpoint();
+      alarms_.check(/*has_maintained=*/false);
       note_anchors();
     } else if (!source_.topics.empty()) {
       const std::string& topic = std::next(source_.topics.begin(), static_cast<std::ptrdiff_t>(pick(source_.topics.size())))->first;
       const std::size_t count = 1 + pick(pick(2) == 0 ? 5 : 60);
       source_.history.push_back(fmt::format("deliver {} of {} from {}", count, topic, source_.topics[topic].size() - sink_.lag(topic)));
-      delivered_topics_.insert(topic);
       sink_.deliver(topic, count);
+      alarms_.check(/*has_maintained=*/false);
     }
-    check_no_false_alarm();
   }
 
   void drop_a_target() {
@@ -125,6 +133,7 @@ class Simulation {
     if (table->second.is_staging) return;
     source_.history.push_back("drop the target " + table->first);
     sink_.stop();
+    alarms_.note_dropped_target(table->first);
     db_.tables.erase(table);
   }
 
@@ -145,63 +154,48 @@ class Simulation {
     }
   }
 
-  // Without transactions, an interrupted rename may already have dropped the old name's staging table, or moved its rows. An alarm about
-  // that name is then true until the rename is repeated.
-  [[nodiscard]] bool has_interrupted_rename(const std::string& name) const {
-    const std::string later = "public." + name.substr(name.find('.') + 1) + 'r';
-    const auto is_later_name = [&](const std::string& topic) { return topic.starts_with(later); };
-    return db_.atomicity != Atomicity::kTransaction && std::ranges::any_of(interrupted_topics_, is_later_name);
-  }
-
-  void check_no_false_alarm() const {
-    if (drops_targets_ || !db_.retypes) return;
-    for (const Condition& condition : sink_.host.conditions()) {
-      const bool is_expected =
-          condition.code == "mirror.dropped" || condition.code == "mirror.reloading" || condition.code == "mirror.open_transaction" ||
-          condition.code == "mirror.stale" || (db_.rounds && condition.code == "value.rounded") ||
-          (condition.code == "mirror.held" && (source_.has_poison || condition.text.find("being renamed") != std::string::npos));
-      const bool may_miss_bulk = source_.has_poison || db_.atomicity == Atomicity::kPerTable;
-      if (may_miss_bulk && condition.text.find(kMissedBulkChange) != std::string::npos) continue;
-      if (!is_expected && !has_interrupted_rename(condition.subject)) throw std::logic_error("a false alarm: " + condition.text);
-    }
-  }
-
   void compare() {
     std::map<std::string, std::string> states;
     for (const TableStatus& table : sink_.host.tables()) states[table.name] = table.state + table.text;
-    std::set<std::string> names = source_.dropped;
-    for (const std::string& name : source_.dropped) names.insert(staging_table({.table = name}));
     for (const auto& [id, table] : source_.tables) {
       EXPECT_EQ(rows_of(db_, table.name), source_.rows_of(table)) << table.name;
       EXPECT_EQ(states["public." + table.name], "streaming") << table.name;
-      names.insert(table.name);
     }
-    for (const Condition& condition : sink_.host.conditions()) {
-      if (db_.rounds && condition.code == "value.rounded") continue;
-      const std::string name = condition.subject.substr(condition.subject.find('.') + 1);
-      // A replay can create a dropped target again, beside the one that has its later name.
-      const bool is_old_name =
-          drops_targets_ && condition.code == "mirror.dropped" &&
-          std::ranges::any_of(source_.tables, [&](const auto& table) { return table.second.name.starts_with(name + 'r'); });
-      EXPECT_TRUE(source_.dropped.contains(name) || is_old_name) << condition.text;
-    }
-    for (const auto& [name, table] : db_.tables) EXPECT_TRUE(names.contains(name) || drops_targets_) << "table " << name << " is left over";
-    // A table that the source has dropped can stay held.
-    const bool holds = std::ranges::any_of(sink_.host.conditions(), [](const Condition& shown) { return shown.code == "mirror.held"; });
-    for (const auto& [key, value] : db_.state) EXPECT_TRUE(holds || key.find(":queue:") == std::string::npos) << key << " is left over";
     EXPECT_TRUE(sink_.dead_letters.empty());
+  }
+
+  // The status must name each copy that has no source table. A table that the source has dropped can stay held, with its queue.
+  void check_remains() {
+    std::set<std::string> tables;
+    std::set<std::string> queues;
+    for (const auto& [id, table] : source_.tables) tables.insert(table.name);
+    for (const Condition& condition : sink_.host.conditions()) {
+      if (condition.code == "value.rounded") continue;
+      const std::string name = table_of(condition);
+      EXPECT_FALSE(source_.has_table(name)) << condition.text;
+      EXPECT_TRUE(condition.code != kDroppedCode || db_.tables.contains(name) || alarms_.has_dropped_target(name))
+          << "no copy: " << condition.text;
+      tables.insert(name);
+      if (condition.code == "mirror.held" || condition.code == "mirror.reloading") tables.insert(staging_table({.table = name}));
+      if (condition.code == "mirror.held") queues.insert(fmt::format(":queue:{:x}", cdc::Fingerprint().add(name).value()));
+    }
+    for (const auto& [name, table] : db_.tables)
+      EXPECT_TRUE(tables.contains(name) || alarms_.is_unannounced(name)) << "table " << name << " is left over";
+    for (const auto& [key, value] : db_.state) {
+      const std::size_t at = key.find(":queue:");
+      EXPECT_TRUE(at == std::string::npos || queues.contains(key.substr(at, key.rfind(':') - at))) << key << " is left over";
+    }
   }
 
   std::mt19937_64 random_;
   Database db_;
   ModelSource source_{random_, pick(2) == 0};
   ModelSink sink_{db_, source_.topics};
+  ModelAlarms alarms_{db_, source_, sink_};
   std::size_t fault_period_ = pick(5) == 0 ? 0 : 20 + pick(200);
   const bool drops_targets_ = pick(6) == 0;
   bool has_crashed_ = false;
   std::set<std::string> anchors_;
-  std::set<std::string> delivered_topics_;
-  std::set<std::string> interrupted_topics_;  // delivered before the last fault
 };
 
 std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
@@ -209,26 +203,30 @@ std::uint64_t number_from(const char* variable, std::uint64_t fallback) {
   return given == nullptr ? fallback : std::stoull(given);
 }
 
+// Only the first seed that fails prints its history.
 void simulate(std::uint64_t seed) {
+  const ::testing::TestResult& result = *::testing::UnitTest::GetInstance()->current_test_info()->result();
+  const int earlier_failures = result.total_part_count();
   Simulation simulation(seed);
   try {
     simulation.run();
   } catch (const std::exception& error) {
     ADD_FAILURE() << error.what();
   }
-  ASSERT_FALSE(::testing::Test::HasFailure()) << "SLUICE_TEST_SEED=" << seed << " SLUICE_MIRROR_SEEDS=1\n" << simulation.describe();
+  if (result.total_part_count() == earlier_failures) return;
+  std::cout << "SLUICE_TEST_SEED=" << seed << " SLUICE_MIRROR_SEEDS=1\n" << (earlier_failures == 0 ? simulation.describe() : "") << '\n';
 }
 
 TEST(MirrorSimulation, RareHistoriesEndEqual) {
   for (const std::uint64_t seed : {3632, 12012, 20146, 106883, 108858, 110388, 112777, 114202, 205190, 207656, 210380, 214073})
-    ASSERT_NO_FATAL_FAILURE(simulate(seed));
+    simulate(seed);
 }
 
 TEST(MirrorSimulation, TheTargetEndsEqualToItsSource) {
   const std::uint64_t first = number_from("SLUICE_TEST_SEED", std::random_device()());
   const std::uint64_t count = number_from("SLUICE_MIRROR_SEEDS", 300);
   std::cout << "SLUICE_TEST_SEED=" << first << '\n';
-  for (std::uint64_t seed = first; seed < first + count; ++seed) ASSERT_NO_FATAL_FAILURE(simulate(seed));
+  for (std::uint64_t seed = first; seed < first + count; ++seed) simulate(seed);
 }
 
 }  // namespace
