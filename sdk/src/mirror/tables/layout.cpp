@@ -32,7 +32,9 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .identity = std::string(root["identity"].text()),
                 .swapped_identity = std::string(root["swapped_identity"].text()),
                 .native_types = root["native_types"].as_bool().value_or(false),
-                .former_columns = decode_columns(root["former_columns"])};
+                .former_columns = decode_columns(root["former_columns"]),
+                .renames_from = std::string(root["renames_from"].text()),
+                .renames_to = std::string(root["renames_to"].text())};
   for (const JsonValue claim : root["claims"]) layout.claims.emplace(claim.key(), claim.text());
   return layout;
 }
@@ -44,13 +46,15 @@ std::string Layout::encode() const {
   std::string members;
   for (const auto& [holder, state] : claims)
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_quote(holder), json_quote(state));
-  return fmt::format(R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
-                     R"("outdated":{},"moves_from":{},"moved_to":{},)"
-                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}{}}})",
-                     encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
-                     json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
-                     json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "",
-                     former_columns.empty() ? "" : R"(,"former_columns":)" + encode_columns(former_columns));
+  return fmt::format(
+      R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
+      R"("outdated":{},"moves_from":{},"moved_to":{},)"
+      R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}{}{}}})",
+      encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
+      json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
+      json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "",
+      former_columns.empty() ? "" : R"(,"former_columns":)" + encode_columns(former_columns),
+      renames_to.empty() ? "" : fmt::format(R"(,"renames_from":{},"renames_to":{})", json_quote(renames_from), json_quote(renames_to)));
 }
 
 TableColumn Layout::table_column(const TrackedColumn& column) const {

@@ -28,6 +28,9 @@ struct Layout {
   std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
   bool native_types = false;
   std::vector<TrackedColumn> former_columns = {};  // of the table itself, while it is outdated
+  // The names of a column during its rename, in a table that accepts any field. Some rows may have either.
+  std::string renames_from = {};
+  std::string renames_to = {};
 
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] TableColumn table_column(const TrackedColumn& column) const;

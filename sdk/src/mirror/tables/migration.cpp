@@ -34,6 +34,9 @@ Migration::Migration(Workspace& work, const Wanted& wanted, TableFacts facts)
       is_first_(!layout_.is_known) {}
 
 void Migration::run() {
+  // After a rename of the table, the event that began this change may never be repeated.
+  const auto interrupted = std::ranges::find(layout_.columns, layout_.renames_from, &TrackedColumn::name);
+  if (!layout_.renames_to.empty() && interrupted != layout_.columns.end()) move_values(*interrupted, std::string(layout_.renames_to));
   match_columns();
   const auto describe = [&](const std::vector<TrackedColumn>& columns) {
     std::vector<PlanColumn> described;
@@ -149,8 +152,6 @@ void Migration::drop(const ColumnStep& step) {
 
 void Migration::rename(const ColumnStep& step) {
   TrackedColumn& column = *std::ranges::find(layout_.columns, step.before->id, &TrackedColumn::id);
-  TrackedColumn renamed = column;
-  renamed.name = step.name;
   const bool migrates = work_.options.follow_migrations;
   if (!migrates && (step.loses_values || step.is_refused)) {
     mark(kColumnsChangedCode,
@@ -158,11 +159,33 @@ void Migration::rename(const ColumnStep& step) {
   } else if (step.loses_values) {
     mark(kIncompleteCode, fmt::format("column {} was renamed to {}, which the target already had", column.name, step.name));
   } else if (step.kind == ColumnStep::Kind::kRename) {
-    alter({.kind = ChangeKind::kRename, .before = layout_.table_column(column), .after = layout_.table_column(renamed)});
+    move_values(column, step.name);
   }
-  column = std::move(renamed);
+  column.name = step.name;
   // Otherwise two columns may share a name until all have their new ones.
   if (migrates) save();
+}
+
+void Migration::move_values(TrackedColumn& column, const std::string& name) {
+  TrackedColumn renamed = column;
+  renamed.name = name;
+  // Such a target cannot show whether an interrupted rename has taken effect.
+  if (!facts_.columns && work_.atomicity != Atomicity::kTransaction) {
+    work_.barrier(name_);
+    layout_.renames_from = column.name;
+    layout_.renames_to = name;
+  }
+  try {
+    alter({.kind = ChangeKind::kRename, .before = layout_.table_column(column), .after = layout_.table_column(renamed)});
+  } catch (const OutcomeError& error) {
+    if (error.outcome().scope != OutcomeScope::kRecord || layout_.renames_to.empty()) throw;
+    layout_.renames_from = layout_.renames_to = {};
+    save();
+    throw;
+  }
+  layout_.renames_from = layout_.renames_to = {};
+  column = std::move(renamed);
+  save();
 }
 
 void Migration::add(const ColumnStep& step) {

@@ -24,6 +24,7 @@ class Migration {
   void refuse_key();
   void drop(const ColumnStep& step);
   void rename(const ColumnStep& step);
+  void move_values(TrackedColumn& column, const std::string& name);
   void add(const ColumnStep& step);
   void retype(const ColumnStep& step);
 

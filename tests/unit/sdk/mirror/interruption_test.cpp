@@ -224,6 +224,19 @@ TEST_F(InterruptionTest, ASnapshotCuresARowThatWasMissedEarlierInItsBatch) {
   }
 }
 
+TEST_F(InterruptionTest, AHalfDoneRenameOfAFieldIsCompletedAfterARenameOfItsTable) {
+  db.has_columns = false;
+  sink.drain();
+  source.rename_column(table, ModelSource::kLabel, "title");
+  source.mark(table, cdc::Marker::Kind::kSchema);
+  deliver_until_outage("public.t1", [&] { return db.tables.at("t1").rows.begin()->second.contains("title"); });
+  source.rename_column(table, ModelSource::kLabel, "heading");
+  source.rename_table(table);
+  source.finish_snapshots();
+  sink.deliver("public.t1r", 1);
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+}
+
 TEST_F(InterruptionTest, AQueueIsNotRetriedAfterANewSnapshotHasDroppedItsStagingTable) {
   sink.drain();
   db.rejects_poison = true;
