@@ -18,7 +18,7 @@ struct Layout {
   std::string source = {};                  // schema.table of the last writer
   std::string topic = {};
   bool has_staging = false;
-  std::string staging_identity = {};  // until its publication begins
+  std::string staging_identity = {};  // until its publication begins; it stays if the reload is given up
   bool is_outdated = false;           // `columns` describes only the staging table, which must replace the table
   std::string moves_from = {};        // the old name, during a rename
   std::string moved_to = {};          // the new name; the other members then describe the table there
@@ -28,6 +28,9 @@ struct Layout {
   std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
   bool native_types = false;
   std::vector<TrackedColumn> former_columns = {};  // of the table itself, while it is outdated
+  // The names of a column during its rename, in a table that accepts any field. Some rows may have either.
+  std::string renames_from = {};
+  std::string renames_to = {};
 
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] TableColumn table_column(const TrackedColumn& column) const;
