@@ -132,7 +132,8 @@ class Image(unittest.TestCase):
         (self.connectors / "demo.toml").write_text(example_job(project).replace("events.txt", "/srv/in.txt"))
         start_api = "PYTHONPATH=/usr/share/sluice/python python3 -m sluice.mock_api --port 8091 >/srv/out.txt 2>&1 &"
         self.run_job(container, project.name, f"{start_api}\nuntil test -s /srv/out.txt; do sleep 0.1; done")
-        self.assertEqual(re.findall(r'"id":(\d+)', (self.data / "out.txt").read_text()), [str(number) for number in range(200)])
+        stored = re.findall(r"(?m)^stored (.*)", (self.data / "out.txt").read_text())
+        self.assertEqual([json.loads(line) for line in stored], LINES.splitlines())  # the template sends a line of text as a JSON string
 
 
 def example_job(project):
