@@ -217,7 +217,8 @@ class OpenSearch(Destination, CopyCase):
     system, pattern, notes = "opensearch", "elasticsearch://{}", "notes"
 
     def clear(self):
-        request("DELETE", f"{self.server.url}/*")
+        for index in json.loads(request("GET", f"{self.server.url}/_alias")):  # Elasticsearch refuses to delete by a wildcard
+            request("DELETE", f"{self.server.url}/{index}")
 
     def rows(self, name):
         url = f"{self.server.url}/{name}"
