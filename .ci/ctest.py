@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 
 from changes import output_of
 
-DEFAULT_TIMEOUT_SECONDS = 3000
+DEFAULT_TIMEOUT_SECONDS = 5400  # a command may compile the whole product beside other checks
 TIMEOUT_MARGIN = 3
 
 
