@@ -112,8 +112,6 @@ class Target {
   virtual void note_missed_change(const TrackedTable& /*table*/) {}
   // The source has dropped or renamed the table, and its target is no longer written.
   virtual void note_abandoned(const TrackedTable& /*table*/) {}
-  // The engine skips this name, because it has begun with the table's later one. An attempt that did not commit may have left a target.
-  virtual void note_skipped_name(const TrackedTable& /*table*/) {}
 
   // Creates or alters the target so that it stores every value of `after` exactly, or throws an error that names the needed migration.
   // Returns why existing rows now lack values, or an empty text.
@@ -130,8 +128,6 @@ class Target {
 
   // Creates an empty staging table for the target, in place of any earlier one.
   virtual void begin_staging(const TrackedTable& table) = 0;
-  // Runs before a transaction writes a table that is reloading. Throws if an attempt that did not commit has given up its staging table.
-  virtual void check_reload(const TrackedTable& /*table*/) {}
   // Makes the target's rows equal to the staged ones, and drops the staging table.
   virtual void finish_staging(const TrackedTable& table) = 0;
   virtual void drop_staging(const TargetName& target) = 0;

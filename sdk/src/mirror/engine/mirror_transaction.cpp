@@ -356,7 +356,7 @@ bool MirrorTransaction::retire_if_renamed(TrackedTable& table, const TargetName&
              .generation = later.generation,
              .version = later.version,
              .retired = true};
-    target_.note_skipped_name(table);
+    mirror_.skip_name(table);
     return true;
   }
   return false;

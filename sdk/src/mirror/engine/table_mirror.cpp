@@ -127,6 +127,10 @@ void TableMirror::release_old_name(const TrackedTable& table) {
   }
 }
 
+void TableMirror::skip_name(const TrackedTable& table) {
+  if (uncommitted_ != nullptr) uncommitted_->note_skipped_name(table);
+}
+
 void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset) {
   // A table that was created empty begins in the phase kStreaming, and has no end marker.
   table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);
@@ -141,6 +145,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
     return;
   }
   take_over_old_name(table, source.info.swapped);
+  if (source.info.swapped && uncommitted_ != nullptr) uncommitted_->note_swap(table);
   stop_staging(table);
   // The rows of an unfinished first copy are not worth a key.
   const bool starts_over = table.key_deferred && target_.inspect(table.target) == TargetState{table.identity, table.revision};
@@ -312,7 +317,7 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, Refill 
   const EventSource*& followed = followed_[&table];
   if (followed == &source && refill == Refill::kNone) return;
   followed = &source;
-  if (table.reloading) target_.check_reload(table);
+  if (table.reloading && uncommitted_ != nullptr) uncommitted_->check_reload(table);
   const TargetState before{table.identity, table.revision};
   follow_columns(table, source, refill, initial_values);
   if (table.identity != before.identity) table.computed.clear();

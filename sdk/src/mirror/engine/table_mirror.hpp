@@ -10,6 +10,7 @@
 #include "loss_log.hpp"
 #include "record_queues.hpp"
 #include "table_store.hpp"
+#include "uncommitted_effects.hpp"
 
 namespace sluice::mirror {
 
@@ -48,6 +49,8 @@ class TableMirror {
   void begin_merge(TrackedTable& table, const EventSource& source);
   // The source no longer captures the table.
   void release(TrackedTable& table);
+  // The events of this name are skipped in favour of the table's later name.
+  void skip_name(const TrackedTable& table);
   // `change` is null for a schema marker.
   void apply(TrackedTable& table, const EventSource& source, RowChange* change, OfferedBlock& block);
   void apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
@@ -71,6 +74,7 @@ class TableMirror {
   void require_key(TrackedTable& table, bool discards_rows = false);
 
   Target& target_;
+  UncommittedEffects* const uncommitted_ = dynamic_cast<UncommittedEffects*>(&target_);  // may be null
   const EngineOptions& options_;
   TableStore& tables_;
   RecordQueues& queues_;

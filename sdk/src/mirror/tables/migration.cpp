@@ -178,7 +178,8 @@ void Migration::move_values(TrackedColumn& column, const std::string& name) {
   try {
     alter({.kind = ChangeKind::kRename, .before = layout_.table_column(column), .after = layout_.table_column(renamed)});
   } catch (const OutcomeError& error) {
-    if (error.outcome().scope != OutcomeScope::kRecord || layout_.renames_to.empty()) throw;
+    // After any other error, some rows may already have the new name.
+    if (error.outcome().code != kValuesLost || layout_.renames_to.empty()) throw;
     layout_.renames_from = layout_.renames_to = {};
     save();
     throw;

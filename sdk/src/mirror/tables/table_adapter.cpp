@@ -122,15 +122,22 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
   work_.layouts.save(table.target.table, layout);
 }
 
-// The layout is stored before the target is created or renamed.
+// The layout is stored before the target is created or renamed. An adopted table may have none.
 void TableAdapter::note_skipped_name(const TrackedTable& table) {
   work_.marks.clear(copy_of(table));
   const Layout& layout = work_.layouts.get(table.target.table);
   const auto is_own = [&](const auto& claim) { return claim.first.substr(1).starts_with(work_.state.prefix()); };
-  if (layout.source_id != table.origin + '/' + table.id || !std::ranges::all_of(layout.claims, is_own)) return;
+  const bool has_written = layout.source_id == table.origin + '/' + table.id && std::ranges::all_of(layout.claims, is_own);
+  if (work_.state.get(kAdoptedEntries + table.source)) {
+    work_.state.set(kAdoptedEntries + table.source, std::nullopt);
+    work_.context.remove_table(table.source);
+  } else if (!has_written) {
+    return;
+  }
   work_.flush();  // the rejection of an earlier row must not be caught below
   try {
-    note_abandoned(table);
+    if (has_written) return note_abandoned(table);
+    if (work_.inspect(table.target.table)) work_.marks.add(dropped_mark(copy_of(table)));
   } catch (const OutcomeError& error) {
     if (!is_table_fault(error)) throw;
     work_.marks.add(dropped_mark(copy_of(table)));
@@ -248,6 +255,7 @@ TrackedTable TableAdapter::stored_owner(const std::string& table) const {
 
 // A rename stays uncommitted while its table is held, so the next rename can move the table on.
 bool TableAdapter::was_moved(const TargetName& target) {
+  if (work_.atomicity == Atomicity::kTransaction) return false;  // the target moves when the rename commits
   std::string name = target.table;
   if (work_.layouts.get(name).moved_to.empty() || definitions_.inspect(name) || stored_owner(name).retired) return false;
   for (std::set<std::string> seen; seen.insert(name).second;) {
@@ -256,6 +264,12 @@ bool TableAdapter::was_moved(const TargetName& target) {
     if (definitions_.inspect(name)) return true;
   }
   return false;
+}
+
+void TableAdapter::note_swap(const TrackedTable& table) {
+  if (!was_moved(table.target)) return;
+  work_.barrier(table.target.table);
+  work_.layouts.save(table.target.table, {});
 }
 
 void TableAdapter::rename(const TargetName& from, const TargetName& to) {

@@ -7,13 +7,14 @@
 
 #include <sluice/mirror/untracked.hpp>
 
+#include "../engine/uncommitted_effects.hpp"
 #include "definitions.hpp"
 #include "row_writer.hpp"
 
 namespace sluice::mirror {
 
 // The engine's Target, on top of a TableTarget.
-class TableAdapter final : public Target {
+class TableAdapter final : public Target, public UncommittedEffects {
  public:
   // `reads_topic` tells whether any worker of the sink reads a topic, written stream/topic.
   TableAdapter(Workspace& work, std::function<bool(const std::string&)> reads_topic)
@@ -33,7 +34,6 @@ class TableAdapter final : public Target {
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
   void note_missed_change(const TrackedTable& table) override { work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete)); }
   void note_abandoned(const TrackedTable& table) override;
-  void note_skipped_name(const TrackedTable& table) override;
   [[nodiscard]] bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
@@ -41,7 +41,6 @@ class TableAdapter final : public Target {
   void rename(const TargetName& from, const TargetName& to) override;
   [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
-  void check_reload(const TrackedTable& table) override;
   void finish_staging(const TrackedTable& table) override;
   void drop_staging(const TargetName& target) override;
 
@@ -50,6 +49,10 @@ class TableAdapter final : public Target {
   [[nodiscard]] bool write_bulk(const BulkOperation& operation, WriteOptions options) override;
   void flush() override { work_.flush(); }
   void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) override;
+
+  void note_skipped_name(const TrackedTable& table) override;
+  void note_swap(const TrackedTable& table) override;
+  void check_reload(const TrackedTable& table) override;
 
   // Call in a transaction of its own for a record that will be dead-lettered.
   void note_rejection(const Record& record, const Outcome& rejection);

@@ -79,6 +79,19 @@ TEST_F(InterruptionTest, AnUncommittedCopyUnderASkippedNameIsReportedAndNeedsNoS
   EXPECT_THAT(sink.conditions(), ElementsAre("mirror.dropped public.t1"));
 }
 
+TEST_F(InterruptionTest, TheCopyOfAnAdoptedTableUnderASkippedNameIsReported) {
+  sink.drain();
+  sink.stop();
+  db.state.clear();
+  db.predecessor = Predecessor{.tables = {"public.t1"}};
+  sink.drain();
+  source.insert(table, "\"new\"");
+  rename_after_crash();
+  EXPECT_THAT(db.tables, ElementsAre(Key("t1"), Key("t1r")));
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.dropped public.t1"));
+  EXPECT_THAT(sink.host.tables(), ElementsAre(::testing::Field(&TableStatus::name, "public.t1r")));
+}
+
 TEST_F(InterruptionTest, AnotherTableWithASkippedNameIsNotReported) {
   MemoryTarget(db).create({.name = "t1"});
   rename_after_crash();
@@ -157,11 +170,12 @@ TEST_F(InterruptionTest, ATableThatTwoUncommittedRenamesHaveMovedDoesNotCountAsD
   EXPECT_THAT(sink.conditions(), ElementsAre("mirror.held t1r"));
 }
 
-TEST_F(InterruptionTest, ACommittedRenameDoesNotHoldATableThatReturnsToItsNameInASwap) {
+TEST_F(InterruptionTest, AnInterruptedRenameDoesNotHoldATableThatReturnsToItsNameInASwap) {
   sink.drain();
   source.rename_table(table);
   source.finish_snapshots();
-  sink.drain();
+  deliver_until_outage("public.t1r", [&] { return !db.tables.contains("t1"); });
+  sink.stop();
   table.name = "t1";
   table.swapped = true;
   source.request_snapshot("public.t1");
@@ -237,6 +251,25 @@ TEST_F(InterruptionTest, AHalfDoneRenameOfAFieldIsCompletedAfterARenameOfItsTabl
   EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
 }
 
+TEST_F(InterruptionTest, ARenameOfAFieldIsCompletedAfterTheTargetHasRejectedALaterPage) {
+  db.has_columns = false;
+  sink.drain();
+  source.rename_column(table, ModelSource::kLabel, "title");
+  source.mark(table, cdc::Marker::Kind::kSchema);
+  db.fault_point = [&, moved = std::ptrdiff_t{0}]() mutable {
+    const auto now = std::ranges::count_if(db.tables.at("t1").rows, [](const auto& row) { return row.second.contains("title"); });
+    if (std::exchange(moved, now) < now) throw RecordError("memory.value", "the next page is rejected");
+  };
+  sink.deliver("public.t1", SIZE_MAX);
+  ASSERT_THAT(sink.conditions(), ElementsAre("mirror.held t1"));
+  db.fault_point = [] {};
+  source.rename_column(table, ModelSource::kLabel, "heading");
+  source.rename_table(table);
+  source.finish_snapshots();
+  sink.deliver("public.t1r", 1);
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+}
+
 TEST_F(InterruptionTest, AQueueIsNotRetriedAfterANewSnapshotHasDroppedItsStagingTable) {
   sink.drain();
   db.rejects_poison = true;
@@ -273,6 +306,77 @@ TEST_F(InterruptionTest, AFailedCheckpointIsRepeatedBeforeAQueueIsWritten) {
   EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
   EXPECT_THAT(db.state, Not(Contains(Key(HasSubstr(":queue:")))));
 }
+
+// A table is renamed, and returns to its first name in a swap.
+class ReturningTableTest : public ::testing::TestWithParam<std::tuple<Atomicity, bool>> {
+ protected:
+  ReturningTableTest() {
+    source.finish_snapshots();
+    sink.drain();
+  }
+
+  void rename() {
+    source.rename_table(table);
+    source.finish_snapshots();
+  }
+  void return_with_poison() {
+    table.name = "t1";
+    table.swapped = true;
+    table.rows.back()[ModelSource::kLabel] = "\"poison\"";
+    source.request_snapshot("public.t1");
+    source.finish_snapshots();
+  }
+  void expect_recovery(const std::string& last_name) {
+    sink.drain();
+    EXPECT_THAT(sink.conditions(), Contains("mirror.held t1"));
+    db.rejects_poison = false;
+    sink.drain();
+    EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+    // The sink may have skipped that name.
+    EXPECT_EQ(sink.conditions(), std::vector(db.tables.count(last_name), "mirror.dropped public." + last_name));
+  }
+
+  std::mt19937_64 random{1};  // NOLINT(bugprone-random-generator-seed): the tests do not depend on its values
+  Database db{.atomicity = std::get<0>(GetParam()), .rejects_poison = true};
+  ModelSource source{random, /*whole_transactions=*/std::get<1>(GetParam())};
+  ModelSource::SourceTable& table = source.create_table(/*has_key=*/true, 3);
+  ModelSink sink{db, source.topics};
+};
+
+TEST_P(ReturningTableTest, ACommittedRenameDoesNotHoldIt) {
+  rename();
+  sink.drain();
+  return_with_poison();
+  expect_recovery("t1r");
+}
+
+TEST_P(ReturningTableTest, TwoCommittedRenamesDoNotHoldIt) {
+  for (int i = 0; i < 2; ++i) {
+    rename();
+    sink.drain();
+  }
+  return_with_poison();
+  expect_recovery("t1rr");
+}
+
+TEST_P(ReturningTableTest, ARenameInTheSameBatchDoesNotHoldIt) {
+  rename();
+  return_with_poison();
+  expect_recovery("t1r");
+}
+
+TEST_P(ReturningTableTest, AHeldRenameDoesNotHoldIt) {
+  table.rows.back()[ModelSource::kLabel] = "\"poison\"";
+  rename();
+  for (const auto& [topic, records] : source.topics) sink.deliver(topic, SIZE_MAX);
+  ASSERT_THAT(sink.conditions(), Contains("mirror.held t1r"));
+  return_with_poison();
+  expect_recovery("t1r");
+}
+
+INSTANTIATE_TEST_SUITE_P(EveryAtomicity, ReturningTableTest,
+                         ::testing::Combine(::testing::Values(Atomicity::kNone, Atomicity::kTransaction, Atomicity::kPerTable),
+                                            ::testing::Bool()));
 
 }  // namespace
 }  // namespace sluice::mirror::simulation
