@@ -155,7 +155,7 @@ void MemoryTarget::write(const Table& table, const RowOperation& operation) {
 void MemoryTarget::check(const MemoryTable& table, const Buffered& operation) const {
   for (const auto& [name, value] : operation.values) {
     if (db_.rejects_poison && value.find("poison") != std::string::npos) {
-      ++db_.rejections;
+      db_.last_rejections[operation.table] = ++db_.rejections;
       throw RecordError("memory.value", "the value is poison");
     }
     if (db_.has_columns && std::ranges::count(table.columns, name, &TableColumn::name) == 0) {

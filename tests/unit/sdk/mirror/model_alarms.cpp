@@ -46,6 +46,7 @@ bool ModelAlarms::is_unannounced(const std::string& name) const {
 }
 
 void ModelAlarms::check(bool has_maintained) {
+  note_missable_cascades();
   has_outage_ = has_outage_ && !has_maintained;
   for (const auto& [topic, sent] : sink_.sent()) settled_[topic] = has_outage_ ? std::min(settled_[topic], sent) : sent;
   if (has_maintained && !db_.rejects_poison && is_settled(sink_.attempted)) {
@@ -58,6 +59,43 @@ void ModelAlarms::check(bool has_maintained) {
   }
 }
 
+// A cascade needs the rows that both tables had at that moment. The members still describe the time before the sink's last call.
+void ModelAlarms::note_missable_cascades() {
+  for (const Milestone& cascade : source_.milestones) {
+    if (cascade.kind != Milestone::Kind::kCascade || !is_attempted(cascade)) continue;
+    if (cascade.offset < offset_in(committed_, cascade.topic) || missable_cascades_.contains({cascade.topic, cascade.offset})) continue;
+    if (db_.atomicity == Atomicity::kPerTable || may_lack_rows(cascade.name) || may_lack_rows(cascade.referenced))
+      missable_cascades_.emplace(cascade.topic, cascade.offset);
+  }
+  committed_ = sink_.committed;
+}
+
+bool ModelAlarms::may_lack_rows(const std::string& any_name) const {
+  using enum Milestone::Kind;
+  if (db_.rejections == 0 && db_.retypes && dropped_targets_.empty()) return false;
+  std::set<std::string> names;
+  for (const Milestone& milestone : source_.milestones) {
+    if (is_same_table(milestone.name, any_name) && is_attempted(milestone)) names.insert(milestone.name);
+  }
+  return std::ranges::any_of(names, [&](const std::string& name) {
+    const bool may_be_frozen = last_rejection(name) > 0 && is_open(name, kReread);
+    return may_hold_poison(name) || may_be_frozen || (!db_.retypes && is_open(name, kRetype)) || lacks_target(name) ||
+           is_open(name, kCascade);
+  });
+}
+
+std::uint64_t ModelAlarms::last_rejection(const std::string& name) const {
+  std::uint64_t last = 0;
+  for (const auto& [table, number] : db_.last_rejections) {
+    if (table == name || table == staging_table({.table = name})) last = std::max(last, number);
+  }
+  return last;
+}
+
+bool ModelAlarms::may_hold_poison(const std::string& name) const {
+  return last_rejection(name) > (is_settled(cured_at_) ? cured_rejections_ : 0);
+}
+
 bool ModelAlarms::has_cause(const Condition& condition) const {
   using enum Milestone::Kind;
   const std::string name = table_of(condition);
@@ -67,20 +105,17 @@ bool ModelAlarms::has_cause(const Condition& condition) const {
   if (condition.code == "mirror.stale") return is_open(name, kReread);
   if (condition.code == kDroppedCode) return source_.dropped.contains(name) || (has_dropped_target(name) && !source_.has_table(name));
   if (condition.code != "mirror.held" && condition.code != kIncompleteCode) return false;
-  if (mentions(condition, "the value is poison")) return db_.rejections > cured_rejections_ || !is_settled(cured_at_);
+  const bool is_held = condition.code == "mirror.held";
+  if (mentions(condition, "the value is poison")) return is_held && may_hold_poison(name);
   if (mentions(condition, "the type is fixed")) return is_open(name, kRetype);
-  if (mentions(condition, kMissedBulkChange)) {
-    // A cascade needs the rows that the referenced table had at that moment.
-    const bool may_lack_rows = db_.rejections > 0 || !db_.retypes || !dropped_targets_.empty();
-    if (db_.atomicity == Atomicity::kPerTable && is_open(name, kBulk)) return true;
-    return (db_.atomicity == Atomicity::kPerTable || may_lack_rows) && is_open(name, kCascade);
-  }
-  if (lacks_target(name)) return true;
+  if (mentions(condition, kMissedBulkChange))
+    return (db_.atomicity == Atomicity::kPerTable && is_open(name, kBulk)) || is_open(name, kCascade);
+  if (!is_held && lacks_target(name)) return true;
   const auto is_missed = [&](const DroppedTarget& dropped) {
     return mentions(condition, fmt::format("table {} does not exist", dropped.name));
   };
   if (std::ranges::any_of(dropped_targets_, is_missed) && is_open(name, kCascade)) return true;
-  return condition.code == "mirror.held" && mentions(condition, "is being renamed") && has_interrupted_rename(name);
+  return is_held && mentions(condition, "is being renamed") && has_interrupted_rename(name);
 }
 
 bool ModelAlarms::is_settled(const Offsets& offsets) const {
@@ -95,7 +130,8 @@ bool ModelAlarms::is_attempted(const Milestone& milestone) const {
 bool ModelAlarms::is_applied(const Milestone& milestone) const {
   const auto delays = [&](const Condition& shown) {
     return shown.code == "mirror.held" && is_same_table(shown.subject, milestone.name) && shown.subject.size() >= milestone.name.size() &&
-           (mentions(shown, "the value is poison") || mentions(shown, "is being renamed") || milestone.kind == Milestone::Kind::kGone);
+           (mentions(shown, "the value is poison") || mentions(shown, "is being renamed") ||
+            (milestone.kind == Milestone::Kind::kGone && mentions(shown, "the type is fixed")));
   };
   return milestone.offset < offset_in(settled_, milestone.topic) && std::ranges::none_of(shown_, delays);
 }
@@ -115,6 +151,7 @@ bool ModelAlarms::is_superseded(const std::string& name, const Filter& is_later)
 bool ModelAlarms::is_open(const std::string& name, Milestone::Kind kind) const {
   return std::ranges::any_of(source_.milestones, [&](const Milestone& cause) {
     if (cause.name != name || cause.kind != kind || !is_attempted(cause)) return false;
+    if (kind == Milestone::Kind::kCascade && !missable_cascades_.contains({cause.topic, cause.offset})) return false;
     // A crash can lose a name's state but not its lasting conditions. A rename then ends them only when the old topic is repeated.
     if (db_.atomicity != Atomicity::kTransaction && cause.offset >= offset_in(settled_, cause.topic)) return true;
     return !is_superseded(name, [&](const Milestone& begin) { return begin.offset >= cause.offset; });

@@ -4,7 +4,9 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tests/unit/sdk/mirror/model_sink.hpp"
@@ -34,6 +36,11 @@ class ModelAlarms {
     Offsets attempted;
   };
 
+  void note_missable_cascades();
+  // Whether the table may be held, frozen or incomplete under any of its names.
+  [[nodiscard]] bool may_lack_rows(const std::string& any_name) const;
+  [[nodiscard]] std::uint64_t last_rejection(const std::string& name) const;
+  [[nodiscard]] bool may_hold_poison(const std::string& name) const;
   [[nodiscard]] bool has_cause(const Condition& condition) const;
   [[nodiscard]] bool is_settled(const Offsets& offsets) const;
   [[nodiscard]] bool is_attempted(const Milestone& milestone) const;
@@ -55,6 +62,8 @@ class ModelAlarms {
   std::uint64_t cured_rejections_ = 0;  // Database::rejections when the sink could last retry them all
   Offsets cured_at_;                    // a crash can undo the cure until these records are delivered again
   std::vector<DroppedTarget> dropped_targets_;
+  Offsets committed_;                                                // at the last check
+  std::set<std::pair<std::string, std::size_t>> missable_cascades_;  // topic and offset
 };
 
 }  // namespace sluice::mirror::simulation

@@ -20,6 +20,7 @@ std::string name_of(const ModelSource::SourceTable& table, int column) {
 void ModelSource::emit_bulk(const SourceTable& table, const BulkChange& change) {
   history.push_back(fmt::format("bulk {} {}", table.name, change.encode()));
   note(table, change.path.empty() ? Milestone::Kind::kBulk : Milestone::Kind::kCascade);
+  if (!change.path.empty()) milestones.back().referenced = 't' + change.path.front().table;
   mark(table, cdc::Marker::Kind::kBulk, change.encode());
 }
 

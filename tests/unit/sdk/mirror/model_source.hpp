@@ -61,7 +61,8 @@ class ModelSource {
     Kind kind = Kind::kReread;
     std::string name = {};  // of the table at that time
     std::string topic = {};
-    std::size_t offset = 0;  // of the next record
+    std::size_t offset = 0;       // of the next record
+    std::string referenced = {};  // kCascade: the first name of the table that selects the rows
   };
 
   ModelSource(std::mt19937_64& random, bool whole_transactions) : random_(random), whole_transactions_(whole_transactions) {}
