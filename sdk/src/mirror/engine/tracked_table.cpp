@@ -114,7 +114,8 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
 
 void TrackedTable::note_loss(std::string_view reason) {
   if (!incomplete.empty() && recurrences < INT64_MAX) ++recurrences;
-  incomplete = reason;
+  // The end of a reload cures most reasons, so they must not replace one that it does not cure.
+  if (!reloading || !needs_another_reload()) incomplete = reason;
 }
 
 std::string TrackedTable::encode() const {

@@ -238,6 +238,20 @@ TEST_F(InterruptionTest, ASnapshotCuresARowThatWasMissedEarlierInItsBatch) {
   }
 }
 
+TEST_F(InterruptionTest, AChangeThatAReloadHasMissedOutlastsTheLossOfItsTarget) {
+  sink.drain();
+  source.request_snapshot("public.t1");
+  source.advance_snapshot(table);
+  source.mark(table, cdc::Marker::Kind::kBulk);
+  sink.drain();
+  sink.stop();
+  db.tables.erase("t1");
+  source.finish_snapshots();
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t1"));
+  EXPECT_TRUE(sink.host.tables().at(0).needs_snapshot);
+}
+
 TEST_F(InterruptionTest, AHalfDoneRenameOfAFieldIsCompletedAfterARenameOfItsTable) {
   db.has_columns = false;
   sink.drain();
