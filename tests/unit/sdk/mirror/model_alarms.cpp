@@ -63,7 +63,11 @@ void ModelAlarms::check(bool has_maintained) {
 void ModelAlarms::note_missable_cascades() {
   for (const Milestone& cascade : source_.milestones) {
     if (cascade.kind != Milestone::Kind::kCascade || !is_attempted(cascade)) continue;
-    if (cascade.offset < offset_in(committed_, cascade.topic) || missable_cascades_.contains({cascade.topic, cascade.offset})) continue;
+    // The sink can checkpoint a part of a transaction, and applies it only with the last record.
+    const std::vector<LogRecord>& records = source_.topics.at(cascade.topic);
+    std::size_t last = cascade.offset;
+    while (last < records.size() && records[last].continues) ++last;
+    if (last < offset_in(committed_, cascade.topic) || missable_cascades_.contains({cascade.topic, cascade.offset})) continue;
     if (db_.atomicity == Atomicity::kPerTable || may_lack_rows(cascade.name) || may_lack_rows(cascade.referenced))
       missable_cascades_.emplace(cascade.topic, cascade.offset);
   }
