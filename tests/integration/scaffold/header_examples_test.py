@@ -19,6 +19,7 @@ SURROUNDINGS = {
     "http_settings.hpp": "@\nvoid open(const AcmeConfig& config, sluice::Context& context) {\n@}",
     "json_document.hpp": "void bind(std::string_view, std::string_view);\nvoid write(const sluice::Record& record) {\n@}",
     "line_decoder.hpp": "void use(std::string_view);\nvoid read(sluice::LineDecoder& decoder, std::string_view chunk) {\n@}",
+    "settings/times.hpp": "struct Settings { sluice::DateTimeSetting since; };\nvoid bind(sluice::Binding<Settings>& b) {\n@}",
 }
 # Their indented comments are tables or outlines.
 NOT_CODE = {"outcome_class.hpp", "plugin.hpp", "connector/action.hpp", "mirror/table_target.hpp"}
