@@ -30,7 +30,7 @@ Layout with_definition(Layout layout, const Wanted& wanted) {
   if (wanted.source_id.empty()) {
     for (TrackedColumn& column : layout.columns) column.id = 0;
   }
-  layout.renames_from = layout.renames_to = {};
+  layout.end_change();
   layout.is_known = true;
   layout.source_id = wanted.source_id;
   layout.source = wanted.copy.source;

@@ -34,7 +34,8 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .native_types = root["native_types"].as_bool().value_or(false),
                 .former_columns = decode_columns(root["former_columns"]),
                 .renames_from = std::string(root["renames_from"].text()),
-                .renames_to = std::string(root["renames_to"].text())};
+                .renames_to = std::string(root["renames_to"].text()),
+                .adds = decode_columns(root["adds"])};
   for (const JsonValue claim : root["claims"]) layout.claims.emplace(claim.key(), claim.text());
   return layout;
 }
@@ -49,12 +50,13 @@ std::string Layout::encode() const {
   return fmt::format(
       R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
       R"("outdated":{},"moves_from":{},"moved_to":{},)"
-      R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}{}{}}})",
+      R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}{}{}{}}})",
       encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
       json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
       json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "",
       former_columns.empty() ? "" : R"(,"former_columns":)" + encode_columns(former_columns),
-      renames_to.empty() ? "" : fmt::format(R"(,"renames_from":{},"renames_to":{})", json_quote(renames_from), json_quote(renames_to)));
+      renames_to.empty() ? "" : fmt::format(R"(,"renames_from":{},"renames_to":{})", json_quote(renames_from), json_quote(renames_to)),
+      adds.empty() ? "" : R"(,"adds":)" + encode_columns(adds));
 }
 
 TableColumn Layout::table_column(const TrackedColumn& column) const {

@@ -28,10 +28,15 @@ struct Layout {
   std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
   bool native_types = false;
   std::vector<TrackedColumn> former_columns = {};  // of the table itself, while it is outdated
-  // The names of a column during its rename, in a table that accepts any field. Some rows may have either.
+  // The names of a column during its rename. In a table that accepts any field, some rows may have either.
   std::string renames_from = {};
   std::string renames_to = {};
+  std::vector<TrackedColumn> adds = {};  // the column that is being added, if any
 
+  void end_change() {
+    renames_from = renames_to = {};
+    adds.clear();
+  }
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] TableColumn table_column(const TrackedColumn& column) const;
 };

@@ -33,10 +33,31 @@ Migration::Migration(Workspace& work, const Wanted& wanted, TableFacts facts)
       is_traced_(!wanted.source_id.empty()),
       is_first_(!layout_.is_known) {}
 
+// After a rename of the table, the event that began a change may never be repeated.
+void Migration::finish_interrupted_change() {
+  const auto renamed = std::ranges::find(layout_.columns, layout_.renames_from, &TrackedColumn::name);
+  const bool was_renaming = !layout_.renames_to.empty() && renamed != layout_.columns.end();
+  if (!facts_.columns) {
+    if (was_renaming) move_values(*renamed, std::string(layout_.renames_to));
+    return;
+  }
+  if (layout_.is_outdated || !is_traced_) return;
+  const auto has = [&](const std::string& name) { return std::ranges::count(*facts_.columns, name) > 0; };
+  // The plan adopts a column that the source still has under the new name.
+  const auto is_stray = [&](std::int64_t id, const std::string& name) {
+    const auto wanted = std::ranges::find(wanted_.columns, id, &TrackedColumn::id);
+    return has(name) && std::ranges::count(layout_.columns, name, &TrackedColumn::name) == 0 &&
+           (wanted == wanted_.columns.end() || wanted->name != name);
+  };
+  if (was_renaming && !has(renamed->name) && is_stray(renamed->id, layout_.renames_to)) renamed->name = layout_.renames_to;
+  for (const TrackedColumn& added : layout_.adds) {
+    if (std::ranges::count(layout_.columns, added.id, &TrackedColumn::id) == 0 && is_stray(added.id, added.name))
+      layout_.columns.push_back(added);
+  }
+}
+
 void Migration::run() {
-  // After a rename of the table, the event that began this change may never be repeated.
-  const auto interrupted = std::ranges::find(layout_.columns, layout_.renames_from, &TrackedColumn::name);
-  if (!layout_.renames_to.empty() && interrupted != layout_.columns.end()) move_values(*interrupted, std::string(layout_.renames_to));
+  finish_interrupted_change();
   match_columns();
   const auto describe = [&](const std::vector<TrackedColumn>& columns) {
     std::vector<PlanColumn> described;
@@ -74,6 +95,7 @@ void Migration::run() {
   }
   layout_.is_known = true;
   layout_.moved_to.clear();
+  layout_.end_change();
   layout_.source = wanted_.copy.source;
   layout_.topic = wanted_.topic;
   save();
@@ -169,8 +191,7 @@ void Migration::rename(const ColumnStep& step) {
 void Migration::move_values(TrackedColumn& column, const std::string& name) {
   TrackedColumn renamed = column;
   renamed.name = name;
-  // Such a target cannot show whether an interrupted rename has taken effect.
-  if (!facts_.columns && work_.atomicity != Atomicity::kTransaction) {
+  if (work_.atomicity != Atomicity::kTransaction) {
     work_.barrier(name_);
     layout_.renames_from = column.name;
     layout_.renames_to = name;
@@ -200,7 +221,12 @@ void Migration::add(const ColumnStep& step) {
     mark(kIncompleteCode, fmt::format("its rows were written without column {}", wanted.name));
   }
   const bool adds = is_missing || (!facts_.columns && !is_first_ && work_.options.create_tables);
+  if (is_missing && work_.atomicity != Atomicity::kTransaction) {
+    work_.barrier(name_);
+    layout_.adds = {wanted};
+  }
   if (adds) alter({.kind = ChangeKind::kAdd, .after = layout_.table_column(wanted)});
+  if (is_missing) layout_.adds.clear();
   if (step.before == nullptr) {
     // The live table can have a column that its staging table lacks, such as one of originals.
     if (!adds && facts_.columns && layout_.has_staging && !wanted_.refills) {

@@ -21,6 +21,7 @@ class Migration {
  private:
   void match_columns();
   [[nodiscard]] FoundTable found_table() const;
+  void finish_interrupted_change();
   void refuse_key();
   void drop(const ColumnStep& step);
   void rename(const ColumnStep& step);

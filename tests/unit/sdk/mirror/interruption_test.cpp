@@ -265,6 +265,20 @@ TEST_F(InterruptionTest, AHalfDoneRenameOfAFieldIsCompletedAfterARenameOfItsTabl
   EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
 }
 
+TEST_F(InterruptionTest, AColumnOfAnInterruptedRenameKeepsItsValuesAfterARenameOfItsTable) {
+  sink.drain();
+  source.rename_column(table, ModelSource::kLabel, "title");
+  source.mark(table, cdc::Marker::Kind::kSchema);
+  deliver_until_outage("public.t1", [&] { return db.tables.at("t1").rows.begin()->second.contains("title"); });
+  source.rename_column(table, ModelSource::kLabel, "heading");
+  rename_after_crash();
+  source.rename_column(table, ModelSource::kLabel, "title");
+  source.mark(table, cdc::Marker::Kind::kSchema);
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
 TEST_F(InterruptionTest, ARenameOfAFieldIsCompletedAfterTheTargetHasRejectedALaterPage) {
   db.has_columns = false;
   sink.drain();
