@@ -61,7 +61,7 @@ def fuzzers() -> dict[str, Inputs]:
     found = {}
     for source in sorted(Path("tests/fuzz").glob("*_fuzz.cpp")):
         definition = source.with_suffix(".cmake")
-        named = re.findall(r"CMAKE_SOURCE_DIR}/([\w./]+\w)", definition.read_text()) if definition.exists() else []
+        named = re.findall(r"CMAKE_SOURCE_DIR}/([\w./]+)[\s)]", definition.read_text()) if definition.exists() else []
         found[source.stem] = Inputs(patterns=frozenset({f"tests/fuzz/{source.stem}.*", f"tests/fuzz/corpus/{source.stem}", *named, *fuzzed_paths(source)}))
     return found
 
