@@ -42,12 +42,13 @@ def named(checks: list[Check], names: list[str]) -> list[Check]:
 
 
 def summary(entries: list[Entry]) -> str:
-    minutes = sum((entry.seconds or 0) * entry.check.slots for entry in entries) / SLOTS / 60
+    seconds = sum((entry.seconds or 0) * entry.check.slots for entry in entries) / SLOTS
     unknown = sum(entry.seconds is None for entry in entries)
-    return f"{len(entries)} checks, {minutes:.0f} recorded minutes without builds" + (f", {unknown} without a recorded pass" if unknown else "")
+    return f"{len(entries)} checks, {seconds / 60:.0f} recorded minutes without builds" + (f", {unknown} without a recorded pass" if unknown else "")
 
 
 def print_entries(entries: list[Entry]) -> None:
+    signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # ends quietly when piped into `head`
     for entry in entries:
         print(f"{entry.state.name.lower():8} {'?' if entry.seconds is None else entry.seconds:>5} s  {entry.check.suite:16} {entry.check.name}")
     if entries:
