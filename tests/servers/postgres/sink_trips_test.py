@@ -4,7 +4,7 @@ import subprocess
 import threading
 from urllib.parse import urlsplit
 
-from tests.servers.postgres.mirror_case import MirrorCase
+from tests.servers.postgres.mirror_case import ITEMS, MirrorCase
 from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import main
 from tests.support.faulty_proxy import FaultyProxy, Link
@@ -110,6 +110,46 @@ class TranslatedSchema(ProxiedSink):
         self.assertEqual(job.target(kinds), [("f", 20), ("u", 40)])
         self.assertEqual(job.target("INSERT INTO t19 DEFAULT VALUES RETURNING id, v, pg_typeof(v)::text"), [(7, 5, "bigint")])
         self.assertLessEqual(proxy.trips - before, 120 + 12 * len(tables))
+
+
+class LostCommit(ProxiedSink):
+    """The server commits, but its response is lost. The table gets no further event that would refresh its status."""
+    whole_transactions = False
+
+    def lose_the_commit_of(self, job: MirrorJob, value: bytes) -> threading.Event:
+        sent, lost = threading.Event(), threading.Event()
+
+        def lose_response(link: Link, data: bytes) -> None:
+            if value in data:
+                sent.set()
+            if sent.is_set() and not lost.is_set() and b"C\0\0\0\x0bCOMMIT\0" in data:
+                link.reset()
+                lost.set()
+
+        self.route(job).before_forwarding = lose_response
+        return lost
+
+    def test_a_copied_table_is_listed(self) -> None:
+        job = self.job(ITEMS + "INSERT INTO items VALUES (1, 'the only row')")
+        lost = self.lose_the_commit_of(job, b"the only row")
+        job.sink_options = "enabled = false"
+        job.start().wait(lambda: job.state(job.source_key, "items") == "streaming", "the whole snapshot")
+        job.sink_options = ""
+        job.reload()
+        job.wait(lost.is_set, "the lost response")
+        job.wait(lambda: job.state(job.sink_key, "items") == "streaming", "the table to be listed")
+        job.converges("items")
+        job.no_complaints()
+
+    def test_a_held_table_is_reported_and_retried(self) -> None:
+        job = self.job(ITEMS, target=ITEMS + "ALTER TABLE items ADD CONSTRAINT short CHECK (length(v) < 5)")
+        lost = self.lose_the_commit_of(job, b"too long")
+        job.start().converges("items", "other")
+        job.source("INSERT INTO items VALUES (1, 'too long')")
+        job.wait(lost.is_set, "the lost response")
+        job.holds("items", "short")
+        job.target("ALTER TABLE items DROP CONSTRAINT short")
+        job.converges("items")
 
 
 class Jobs(ProxiedSink):

@@ -179,4 +179,17 @@ std::vector<std::string> MirrorStatus::held_keys() const {
   return keys;
 }
 
+std::vector<std::string> MirrorStatus::keys_of(const std::string& topic) const {
+  std::vector<std::string> keys;
+  for (const auto& [key, shown] : shown_) {
+    if (shown.table.topic == topic) keys.push_back(key);
+  }
+  return keys;
+}
+
+std::string MirrorStatus::topic_of(const std::string& key) const {
+  const auto found = shown_.find(key);
+  return found == shown_.end() ? "" : found->second.table.topic;
+}
+
 }  // namespace sluice::mirror

@@ -27,6 +27,9 @@ class MirrorStatus {
   void show_idle();
   void publish_all();
   [[nodiscard]] std::vector<std::string> held_keys() const;
+  [[nodiscard]] std::vector<std::string> keys_of(const std::string& topic) const;
+  // Empty for an unknown key.
+  [[nodiscard]] std::string topic_of(const std::string& key) const;
 
   // The tables take turns at having their targets checked.
   [[nodiscard]] bool has_targets_to_check() const { return !shown_.empty() && context_.monotonic_ns() >= next_check_ns_; }
