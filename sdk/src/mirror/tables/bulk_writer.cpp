@@ -94,6 +94,7 @@ bool write_bulk_rows(Workspace& work, const Table& table, const BulkOperation& o
   // An earlier change that was applied again would undo the operation.
   work.barrier(live);
   for (const TrackedTable* const read : operation.tables) work.note_use(read->target.table);
+  work.forget_pins(live, selection_pins(operation));  // of an attempt that has finished the change
   const std::string name = (table.staging_for.empty() ? "bulk:" : "staged bulk:") + operation.id;
   return work.pinned(live, name, [&]() -> std::string {
     try {

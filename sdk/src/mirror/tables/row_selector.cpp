@@ -51,11 +51,29 @@ bool passes_term(JsonValue value, BulkTerm::Test test, JsonValue bound) {
   return (rank < limit) == (test == BulkTerm::Test::kBelow);
 }
 
+// The values that the children of these rows have, as JSON objects.
+std::set<std::string> matches_of_children(const cdc::BulkChange::Reference& step, const RowSelector::Rows& parents) {
+  JsonDocument document;
+  std::set<std::string> matches;
+  for (const StoredRow& parent : parents) {
+    const JsonValue values = document.parse(parent.values);
+    const auto has_value = [&](const std::string& column) { return values[column].exists() && !values[column].is_null(); };
+    if (!std::ranges::all_of(step.referenced, has_value)) continue;
+    std::string match = pick_values(values, step.referenced, step.columns);
+    matches.insert(step.ignores_case ? ascii_folded(std::move(match)) : std::move(match));
+  }
+  return matches;
+}
+
 void move_rows(RowSelector::Rows& from, RowSelector::Rows& to) {
   std::ranges::move(from, std::back_inserter(to));
 }
 
 }  // namespace
+
+std::string selection_pins(const BulkOperation& operation) {
+  return fmt::format("parents:{}:", operation.id);
+}
 
 std::vector<std::string> key_columns(const Table& table) {
   std::vector<std::string> names;
@@ -101,28 +119,57 @@ std::vector<RowSelector::Rows> RowSelector::rows_at(std::size_t level) {
     return {rows};
   }
   const cdc::BulkChange::Reference& step = operation_.change.path[level];
-  for (Rows& group : rows_at(level + 1)) move_rows(group, rows);
-  if (!step.recursive) return {referencing(table_at(level), step, rows)};
+  if (!step.recursive) return {referencing(table_at(level), step, matches_at(level))};
+  rows = parents_at(level);
   std::vector<Rows> groups;
   std::set<std::string> seen;
   while (true) {
     std::erase_if(rows, [&](const StoredRow& row) { return !seen.insert(row.id + row.values).second; });
     if (rows.empty()) return groups;
     groups.push_back(std::move(rows));
-    rows = referencing(table_at(level + 1), step, groups.back());
+    rows = referencing(table_at(level + 1), step, matches_of_children(step, groups.back()));
   }
 }
 
-RowSelector::Rows RowSelector::referencing(const Table& table, const cdc::BulkChange::Reference& step, const Rows& parents) {
-  JsonDocument document;
-  std::set<std::string> wanted;
-  for (const StoredRow& parent : parents) {
-    const JsonValue values = document.parse(parent.values);
-    const auto has_value = [&](const std::string& column) { return values[column].exists() && !values[column].is_null(); };
-    if (!std::ranges::all_of(step.referenced, has_value)) continue;
-    std::string match = pick_values(values, step.referenced, step.columns);
-    wanted.insert(step.ignores_case ? ascii_folded(std::move(match)) : std::move(match));
+RowSelector::Rows RowSelector::parents_at(std::size_t level) {
+  Rows rows;
+  for (Rows& group : rows_at(level + 1)) move_rows(group, rows);
+  return rows;
+}
+
+// Whether the change can delete or alter rows through which the rows of this level are found. That needs a cycle of foreign keys.
+bool RowSelector::changes_parents(std::size_t level) const {
+  const cdc::BulkChange& change = operation_.change;
+  const auto is_changed = [&](const TrackedTable* table) { return table->target.table == changed_.name; };
+  if (!is_changed(operation_.tables[level]) || std::ranges::none_of(std::span(operation_.tables).subspan(level + 1), is_changed))
+    return false;
+  std::set<std::string> used;
+  for (const BulkTerm& term : change.terms) used.insert(term.column);
+  for (std::size_t i = level; i < change.path.size(); ++i) {
+    used.insert(change.path[i].referenced.begin(), change.path[i].referenced.end());
+    if (i > level) used.insert(change.path[i].columns.begin(), change.path[i].columns.end());
   }
+  return change.values.empty() ||
+         std::ranges::any_of(change.values, [&](const cdc::ColumnValue& set) { return used.contains(set.column); });
+}
+
+std::set<std::string> RowSelector::matches_at(std::size_t level) {
+  const auto look_up = [&] { return matches_of_children(operation_.change.path[level], parents_at(level)); };
+  if (!changes_parents(level)) return look_up();
+  const std::string pin = work_.pinned(changed_.name, fmt::format("{}{}", selection_pins(operation_), level), [&] {
+    std::string list = "[";
+    for (const std::string& match : look_up()) list.append(list.size() > 1 ? "," : "").append(cdc::json_quote(match));
+    return list + ']';
+  });
+  JsonDocument document;
+  std::set<std::string> matches;
+  for (const JsonValue match : document.parse(pin)) matches.emplace(match.text());
+  return matches;
+}
+
+RowSelector::Rows RowSelector::referencing(const Table& table, const cdc::BulkChange::Reference& step,
+                                           const std::set<std::string>& wanted) {
+  JsonDocument document;
   Rows rows;
   if (wanted.empty()) return rows;
   const auto is_other = [&](const StoredRow& row) {

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <exception>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,7 +33,11 @@ class RowSelector {
   [[nodiscard]] const Table& table_at(std::size_t level);
   // The rows of a recursive step are grouped by their depth.
   [[nodiscard]] std::vector<Rows> rows_at(std::size_t level);
-  [[nodiscard]] Rows referencing(const Table& table, const cdc::BulkChange::Reference& step, const Rows& parents);
+  [[nodiscard]] Rows parents_at(std::size_t level);
+  [[nodiscard]] bool changes_parents(std::size_t level) const;
+  // The foreign key values that select the rows of a level. They are pinned if an interrupted change would not find them again.
+  [[nodiscard]] std::set<std::string> matches_at(std::size_t level);
+  [[nodiscard]] Rows referencing(const Table& table, const cdc::BulkChange::Reference& step, const std::set<std::string>& wanted);
   [[nodiscard]] Rows staged_copies(const Rows& live);
   void read_terms(const Table& table, const Receiver& receive);
   // `matches` are JSON objects. If there are none, it reads every row.
@@ -43,6 +48,8 @@ class RowSelector {
   const Table& changed_;
 };
 
+// The start of the names of the pins that a RowSelector may add.
+[[nodiscard]] std::string selection_pins(const BulkOperation& operation);
 [[nodiscard]] std::vector<std::string> key_columns(const Table& table);
 // A JSON object with the row's values of `columns`, under the parallel `names`. A missing value is null.
 [[nodiscard]] std::string pick_values(JsonValue row, const std::vector<std::string>& columns, const std::vector<std::string>& names);

@@ -108,8 +108,8 @@ void Workspace::add_pin(const std::string& table, const std::string& name, const
   state.set_committed(pins_of(table) + name, result);
 }
 
-void Workspace::forget_pins(const std::string& table) {
-  for (const auto& [key, value] : state.list(pins_of(table))) used_pins_.insert(key);
+void Workspace::forget_pins(const std::string& table, const std::string& prefix) {
+  for (const auto& [key, value] : state.list(pins_of(table) + prefix)) used_pins_.insert(key);
 }
 
 bool Workspace::is_first_attempt(std::uint64_t offset) {

@@ -54,7 +54,8 @@ class Workspace {
   [[nodiscard]] bool has_pin(const std::string& table, const std::string& name) const;
   // Sets the result of a later `pinned`. A checkpoint must precede its effects.
   void add_pin(const std::string& table, const std::string& name, const std::string& result);
-  void forget_pins(const std::string& table);
+  // Deletes the pins whose names have this prefix, when the transaction commits.
+  void forget_pins(const std::string& table, const std::string& prefix = {});
   // False if the target may already have later changes, which explain a missing row.
   [[nodiscard]] bool is_first_attempt(std::uint64_t offset);
   // For a problem that a repeated transaction would not find again.

@@ -62,6 +62,21 @@ TEST_F(BulkTest, ADeleteFollowsASelfReferenceToAnyDepthAndThroughACycle) {
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(BulkTest, AnInterruptedDeleteFindsTheChildrenOfRowsThatItHasDeleted) {
+  const auto& table = load({{"1", "1", "parent"}, {"2", "1", "parent"}, {"3", "2", "child"}, {"4", "3", "grandchild"}});
+  source.emit_bulk(table,
+                   deletion({{.column = "label", .value = "\"parent\""}}, {{.columns = {"alt"}, .table = "1", .referenced = {"id"}}}));
+  db.fault_point = [&] {
+    if (db.tables.at("t1").rows.size() == 2) throw ConnectorError("memory.outage", "the connection is lost");
+  };
+  EXPECT_THROW(sink.drain(), ConnectorError);
+  db.fault_point = [] {};
+  sink.stop();
+  sink.drain();
+  EXPECT_THAT(rows_of(db, "t1"), ElementsAre(::testing::HasSubstr("grandchild")));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
 TEST_F(BulkTest, TextKeysCanIgnoreCase) {
   load({{"1", "0", "Ann"}, {"2", "0", "bob"}});
   const auto& child = load({{"1", "0", "ANN"}, {"2", "0", "ann"}, {"3", "0", "Bob"}, {"4", "0", "eve"}});
