@@ -182,7 +182,8 @@ void Definitions::finish_rename(const std::string& to) {
     }
     throw;
   }
-  work_.layouts.save(from, {.source_id = old.source_id, .moved_to = to});
+  // The identity tells the events of an unfinished reload that the rename has dropped their staging table.
+  work_.layouts.save(from, {.source_id = old.source_id, .staging_identity = old.staging_identity, .moved_to = to});
   layout.swapped_identity = work_.inspect(to).value_or(TableFacts()).identity;
   work_.layouts.save(to, layout);
 }

@@ -123,6 +123,29 @@ TEST_F(InterruptionTest, TheReloadOfAnOldNameWaitsOnceARenameHasGivenItUp) {
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(InterruptionTest, TheReloadOfAnOldNameWaitsForARenameWhoseNewTargetWasDropped) {
+  sink.drain();
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  sink.deliver("public.t1", 1);
+  source.rename_table(table);
+  source.finish_snapshots();
+  deliver_until_outage("public.t1r", [&] { return db.tables.contains(staging_table({.table = "t1r"})); });
+  db.tables.erase("t1r");
+  sink.deliver("public.t1", 1);
+  EXPECT_THAT(sink.host.conditions(), ElementsAre(::testing::Field(&Condition::text, HasSubstr("is being renamed"))));
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(InterruptionTest, TheNextWriteShowsWhatACommitWithoutAResponseHasDone) {
+  db.atomicity = Atomicity::kTransaction;
+  deliver_until_outage("public.t1", [&] { return db.tables.contains("t1"); });
+  sink.deliver("public.t1", SIZE_MAX);
+  EXPECT_THAT(sink.host.tables(), ElementsAre(::testing::Field(&TableStatus::name, "public.t1")));
+}
+
 TEST_F(InterruptionTest, ARenameThatHadOnlyBegunDoesNotLaterTakeTheTargetOfAnotherTable) {
   sink.drain();
   source.rename_table(table);
