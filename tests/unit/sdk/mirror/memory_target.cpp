@@ -150,6 +150,12 @@ void MemoryTarget::write(const Table& table, const RowOperation& operation) {
   buffer_.push_back({table.name, operation.kind, operation.row_id.empty() ? key_text(key) : std::string(operation.row_id), key,
                      row_of(operation.values), operation.must_exist, operation.key_is_whole_row, std::string(operation.location.topic),
                      operation.offset});
+  if (!db_.rounds) return;
+  const Row& written = buffer_.back().values;
+  for (const auto& [name, value] : written) {
+    const auto original = written.find(values::original_column(name));
+    if (original != written.end() && original->second != "null") db_.rounded_columns.insert(table.live_name() + '.' + name);
+  }
 }
 
 void MemoryTarget::check(const MemoryTable& table, const Buffered& operation) const {

@@ -37,6 +37,7 @@ struct Database {
   std::uint64_t identities = 0;
   std::uint64_t rejections = 0;                               // of poison
   std::map<std::string, std::uint64_t> last_rejections = {};  // by table: `rejections` after its last one
+  std::set<std::string> rounded_columns = {};                 // as table.column
   std::uint64_t state_bytes_written = 0;
   std::optional<Predecessor> predecessor = {};
   std::function<void()> fault_point = [] {};  // may throw; runs whenever readers could see a new state

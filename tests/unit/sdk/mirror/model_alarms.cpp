@@ -103,11 +103,11 @@ bool ModelAlarms::may_hold_poison(const std::string& name) const {
 bool ModelAlarms::has_cause(const Condition& condition) const {
   using enum Milestone::Kind;
   const std::string name = table_of(condition);
-  if (condition.code == "value.rounded") return db_.rounds;
+  if (condition.code == "value.rounded") return db_.rounded_columns.contains(condition.subject);
   if (condition.code == "mirror.open_transaction") return has_open_transaction(condition.subject.substr(condition.subject.find('/') + 1));
   if (condition.code == "mirror.reloading") return is_open(name, kBegin);
   if (condition.code == "mirror.stale") return is_open(name, kReread);
-  if (condition.code == kDroppedCode) return source_.dropped.contains(name) || (has_dropped_target(name) && !source_.has_table(name));
+  if (condition.code == kDroppedCode) return is_left_behind(name);
   if (condition.code != "mirror.held" && condition.code != kIncompleteCode) return false;
   const bool is_held = condition.code == "mirror.held";
   if (mentions(condition, "the value is poison")) return is_held && may_hold_poison(name);
@@ -167,7 +167,7 @@ bool ModelAlarms::is_open(const std::string& name, Milestone::Kind kind) const {
 bool ModelAlarms::has_interrupted_rename(const std::string& name) const {
   const auto renames = [&](const Milestone& begin) {
     // Within one topic, only the queue of a held table can follow the rename.
-    const bool can_follow = begin.topic != "all" || db_.rejections > 0 || !db_.retypes;
+    const bool can_follow = begin.topic != "all" || last_rejection(name) > 0 || (!db_.retypes && is_open(name, Milestone::Kind::kRetype));
     return begin.kind == Milestone::Kind::kBegin && begin.name.starts_with(name + 'r') && can_follow && is_attempted(begin);
   };
   return db_.atomicity != Atomicity::kTransaction && std::ranges::any_of(source_.milestones, renames) &&
@@ -179,6 +179,22 @@ bool ModelAlarms::lacks_target(const std::string& name) const {
     return is_same_table(dropped.name, name) &&
            !is_superseded(name, [&](const Milestone& begin) { return begin.offset >= offset_in(dropped.attempted, begin.topic); });
   });
+}
+
+// The sink has received the end of this name. A rename that moves the copy ends the cause, once it is applied.
+bool ModelAlarms::is_left_behind(const std::string& name) const {
+  using enum Milestone::Kind;
+  bool has_ended = false;
+  bool is_pending = false;
+  for (const Milestone& milestone : source_.milestones) {
+    if (!is_same_table(milestone.name, name) || !is_attempted(milestone)) continue;
+    const bool renames = milestone.kind == kBegin && milestone.name.size() > name.size();
+    has_ended = has_ended || renames || (milestone.kind == kGone && milestone.name.size() >= name.size());
+    is_pending = is_pending || (renames && !is_applied(milestone));
+  }
+  // Within one topic, a rename moves the copy unless its target was dropped.
+  const bool may_remain = source_.dropped.contains(name) && (db_.tables.contains(name) || is_pending);
+  return has_ended && (may_remain || has_dropped_target(name));
 }
 
 bool ModelAlarms::has_open_transaction(const std::string& topic) const {

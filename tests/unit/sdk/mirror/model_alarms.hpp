@@ -51,6 +51,7 @@ class ModelAlarms {
   [[nodiscard]] bool is_open(const std::string& name, Milestone::Kind kind) const;
   [[nodiscard]] bool has_interrupted_rename(const std::string& name) const;
   [[nodiscard]] bool lacks_target(const std::string& name) const;
+  [[nodiscard]] bool is_left_behind(const std::string& name) const;
   [[nodiscard]] bool has_open_transaction(const std::string& topic) const;
 
   const Database& db_;
