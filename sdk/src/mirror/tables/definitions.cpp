@@ -215,6 +215,8 @@ void Definitions::publish(const std::string& table) {
 void Definitions::drop_staging(const std::string& table) {
   work_.barrier(table);
   Layout layout = work_.layouts.get(table);
+  // Without an identity, a repeated end of the reload would take an interrupted publication for a finished one.
+  if (layout.has_staging && layout.staging_identity.empty()) layout.staging_identity = "given up";
   layout.has_staging = false;
   work_.layouts.save(table, layout);
   work_.target.drop(work_.layouts.staging(table));

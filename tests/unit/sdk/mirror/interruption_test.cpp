@@ -139,6 +139,22 @@ TEST_F(InterruptionTest, TheReloadOfAnOldNameWaitsForARenameWhoseNewTargetWasDro
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(InterruptionTest, AnInterruptedPublicationAndAnInterruptedRenameDoNotEmptyTheTable) {
+  sink.drain();
+  table.key = ModelSource::kAlternateId;
+  source.request_snapshot("public.t1");
+  source.finish_snapshots();
+  deliver_until_outage("public.t1", [&] { return db.tables.at("t1").rows.begin()->first.starts_with('-'); });
+  source.rename_table(table);
+  source.finish_snapshots();
+  deliver_until_outage("public.t1r", [&] { return !db.tables.contains(staging); });
+  sink.deliver("public.t1", SIZE_MAX);
+  EXPECT_EQ(rows_of(db, "t1"), source.rows_of(table));
+  sink.drain();
+  EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
 TEST_F(InterruptionTest, TheNextWriteShowsWhatACommitWithoutAResponseHasDone) {
   db.atomicity = Atomicity::kTransaction;
   deliver_until_outage("public.t1", [&] { return db.tables.contains("t1"); });
