@@ -45,7 +45,7 @@ void TypedTarget::alter(const Table& table, const ColumnChange& change) {
 // It needs no barrier, because earlier records fit a table with one more column.
 void TypedTarget::add_originals(const Table& table, const std::string& column) {
   const Table before = typed(table).table;
-  target_.flush();
+  flush();
   uncached().alter(before, {.after = originals_of(column)});
   if (const TypedTable::Column* const added = typed(table).find(column); added != nullptr && !added->has_originals) {
     throw TransientError("mirror.held", "a value does not fit column " + table.name + '.' + column,
@@ -88,7 +88,7 @@ std::optional<std::string> TypedTarget::decode(const TypedTable& found, const Ro
 
 void TypedTarget::write(const Table& table, const RowOperation& operation) {
   const TypedTable* found = &typed(table);
-  if (found->columns.empty()) return target_.write(table, operation);
+  if (found->columns.empty()) return write_decoded(table, operation);
   while (const auto column = decode(*found, operation)) {
     add_originals(table, *column);
     found = &typed(table);
@@ -99,7 +99,20 @@ void TypedTarget::write(const Table& table, const RowOperation& operation) {
   RowOperation decoded = operation;
   decoded.key = key_.fields();
   decoded.values = values_.fields();
-  target_.write(found->table, decoded);
+  write_decoded(found->table, decoded);
+}
+
+// The target may send its buffer at any write.
+void TypedTarget::write_decoded(const Table& table, const RowOperation& operation) {
+  is_writing_ = true;
+  target_.write(table, operation);
+  is_writing_ = false;
+}
+
+void TypedTarget::flush() {
+  is_writing_ = true;
+  target_.flush();
+  is_writing_ = false;
 }
 
 RowPage TypedTarget::read(const Table& table, const RowQuery& query) {

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <string>
+#include <utility>
 
 #include <sluice/values/misfit_report.hpp>
 
@@ -29,7 +30,7 @@ class TypedTarget final : public TableTarget {
 
   void write(const Table& table, const RowOperation& operation) override;
   [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows) override;
-  void flush() override { target_.flush(); }
+  void flush() override;
   [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;
 
   [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override { return uncached().read_state(key); }
@@ -42,12 +43,15 @@ class TypedTarget final : public TableTarget {
 
   // The reports of the engine and of the target.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_all_reports();
+  // Whether the target has failed a row operation since the last call. That explains the rows that later operations have missed.
+  [[nodiscard]] bool take_write_failure() { return std::exchange(is_writing_, false); }
   // Valid until the next call of another function.
   [[nodiscard]] const TypedTable& typed(const Table& table);
 
  private:
   // For a call that can change or reveal a definition. The state has the tables' layouts.
   [[nodiscard]] TableTarget& uncached();
+  void write_decoded(const Table& table, const RowOperation& operation);
   void add_originals(const Table& table, const std::string& column);
   // Returns a column that needs a column of originals and lacks it.
   [[nodiscard]] std::optional<std::string> decode(const TypedTable& found, const RowOperation& operation);
@@ -59,6 +63,7 @@ class TypedTarget final : public TableTarget {
   values::Decoder decoder_;
   TypedFields key_;
   TypedFields values_;
+  bool is_writing_ = false;  // still set after a failure
 };
 
 }  // namespace sluice::mirror

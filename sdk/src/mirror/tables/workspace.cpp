@@ -48,7 +48,7 @@ void Workspace::rollback() {
     layouts.forget();
   }
   // Only a target that keeps the operations cannot report the same again.
-  if (atomicity != Atomicity::kNone || std::exchange(is_flushing_, false)) static_cast<void>(target.take_all_reports());
+  if (atomicity != Atomicity::kNone || target.take_write_failure()) static_cast<void>(target.take_all_reports());
   target.rollback();
 }
 
@@ -153,10 +153,7 @@ bool Workspace::write_block(const Table& table, const RowOperation& first, const
 
 void Workspace::flush() {
   if (write_deferred) std::exchange(write_deferred, nullptr)();
-  if (!std::exchange(has_buffered_, false)) return;
-  is_flushing_ = true;
-  target.flush();
-  is_flushing_ = false;
+  if (std::exchange(has_buffered_, false)) target.flush();
 }
 
 std::optional<TableFacts> Workspace::inspect(const std::string& table) {

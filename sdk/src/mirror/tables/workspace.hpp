@@ -87,7 +87,6 @@ class Workspace {
   std::optional<std::uint64_t> attempted_end_;  // before this transaction
   bool has_buffered_ = false;
   bool has_failed_checkpoint_ = false;
-  bool is_flushing_ = false;  // still set after a failure, which explains the rows that later operations have missed
 };
 
 // The tables that an earlier version of the sink has mirrored, by their names at the source. The value is a topic, a space and the

@@ -220,6 +220,7 @@ void simulate(std::uint64_t seed) {
 TEST(MirrorSimulation, RareHistoriesEndEqual) {
   for (const std::uint64_t seed : {3632, 12012, 20146, 106883, 108858, 110388, 112777, 114202, 205190, 207656, 210380, 214073})
     simulate(seed);
+  simulate(3380073334);  // a flush for a new column of originals meets a rejected row
 }
 
 TEST(MirrorSimulation, TheTargetEndsEqualToItsSource) {
