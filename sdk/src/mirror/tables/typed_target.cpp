@@ -23,9 +23,25 @@ const TypedTable& TypedTarget::typed(const Table& table) {
   return tables_.try_emplace(table.name, table, target_.stored_columns(table)).first->second;
 }
 
-std::vector<std::pair<std::string, std::string>> TypedTarget::take_all_reports() {
+void TypedTarget::collect_reports() {
   for (auto& [table, reason] : target_.take_reports()) report_incomplete(std::move(table), std::move(reason));
+}
+
+std::vector<std::pair<std::string, std::string>> TypedTarget::take_all_reports() {
+  collect_reports();
   return take_reports();
+}
+
+// Runs a call that may send the buffered operations. A rejected one explains the rows that the others of the same call have missed.
+template <typename Call>
+void TypedTarget::send(const Call& call) {
+  collect_reports();
+  try {
+    call();
+  } catch (...) {
+    static_cast<void>(target_.take_reports());
+    throw;
+  }
 }
 
 // The originals move first, because the engine repeats the change only while the column itself is unchanged.
@@ -88,7 +104,7 @@ std::optional<std::string> TypedTarget::decode(const TypedTable& found, const Ro
 
 void TypedTarget::write(const Table& table, const RowOperation& operation) {
   const TypedTable* found = &typed(table);
-  if (found->columns.empty()) return write_decoded(table, operation);
+  if (found->columns.empty()) return send([&] { target_.write(table, operation); });
   while (const auto column = decode(*found, operation)) {
     add_originals(table, *column);
     found = &typed(table);
@@ -99,20 +115,11 @@ void TypedTarget::write(const Table& table, const RowOperation& operation) {
   RowOperation decoded = operation;
   decoded.key = key_.fields();
   decoded.values = values_.fields();
-  write_decoded(found->table, decoded);
-}
-
-// The target may send its buffer at any write.
-void TypedTarget::write_decoded(const Table& table, const RowOperation& operation) {
-  is_writing_ = true;
-  target_.write(table, operation);
-  is_writing_ = false;
+  send([&] { target_.write(found->table, decoded); });
 }
 
 void TypedTarget::flush() {
-  is_writing_ = true;
-  target_.flush();
-  is_writing_ = false;
+  send([&] { target_.flush(); });
 }
 
 RowPage TypedTarget::read(const Table& table, const RowQuery& query) {

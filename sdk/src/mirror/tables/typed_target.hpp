@@ -3,7 +3,6 @@
 
 #include <map>
 #include <string>
-#include <utility>
 
 #include <sluice/values/misfit_report.hpp>
 
@@ -43,15 +42,15 @@ class TypedTarget final : public TableTarget {
 
   // The reports of the engine and of the target.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_all_reports();
-  // Whether the target has failed a row operation since the last call. That explains the rows that later operations have missed.
-  [[nodiscard]] bool take_write_failure() { return std::exchange(is_writing_, false); }
   // Valid until the next call of another function.
   [[nodiscard]] const TypedTable& typed(const Table& table);
 
  private:
   // For a call that can change or reveal a definition. The state has the tables' layouts.
   [[nodiscard]] TableTarget& uncached();
-  void write_decoded(const Table& table, const RowOperation& operation);
+  void collect_reports();
+  template <typename Call>
+  void send(const Call& call);
   void add_originals(const Table& table, const std::string& column);
   // Returns a column that needs a column of originals and lacks it.
   [[nodiscard]] std::optional<std::string> decode(const TypedTable& found, const RowOperation& operation);
@@ -63,7 +62,6 @@ class TypedTarget final : public TableTarget {
   values::Decoder decoder_;
   TypedFields key_;
   TypedFields values_;
-  bool is_writing_ = false;  // still set after a failure
 };
 
 }  // namespace sluice::mirror

@@ -48,7 +48,7 @@ void Workspace::rollback() {
     layouts.forget();
   }
   // Only a target that keeps the operations cannot report the same again.
-  if (atomicity != Atomicity::kNone || target.take_write_failure()) static_cast<void>(target.take_all_reports());
+  if (atomicity != Atomicity::kNone) static_cast<void>(target.take_all_reports());
   target.rollback();
 }
 

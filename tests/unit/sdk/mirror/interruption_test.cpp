@@ -14,6 +14,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::Key;
 using ::testing::Not;
+using ::testing::UnorderedElementsAre;
 
 class InterruptionTest : public ::testing::Test {
  protected:
@@ -153,6 +154,23 @@ TEST_F(InterruptionTest, AnInterruptedPublicationAndAnInterruptedRenameDoNotEmpt
   sink.drain();
   EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(table));
   EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(InterruptionTest, AMissingRowIsReportedAlthoughALaterRequestOfItsBatchIsRejected) {
+  db.rejects_poison = true;
+  ModelSource one_topic{random, /*whole_transactions=*/true};
+  ModelSource::SourceTable& first = one_topic.create_table(/*has_key=*/true, 0);
+  ModelSource::SourceTable& second = one_topic.create_table(/*has_key=*/true, 0);
+  ModelSink mirror{db, one_topic.topics};
+  one_topic.finish_snapshots();
+  mirror.drain();
+  one_topic.insert(first, "\"a\"");
+  // An update that leaves out a TOAST column, and whose row the target lacks.
+  std::string& event = one_topic.topics["all"].back().payload.value();
+  event.replace(event.find(R"("op":"c")"), 8, R"("op":"u")").insert(event.find(R"("unchanged":[)") + 13, R"("label")");
+  one_topic.insert(second, "\"poison\"");
+  mirror.drain();
+  EXPECT_THAT(mirror.conditions(), UnorderedElementsAre("mirror.incomplete public.t1", "mirror.held t2"));
 }
 
 TEST_F(InterruptionTest, TheNextWriteShowsWhatACommitWithoutAResponseHasDone) {
