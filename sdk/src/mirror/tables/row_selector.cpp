@@ -17,6 +17,7 @@ namespace {
 using BulkTerm = cdc::BulkChange::Term;
 
 constexpr std::size_t kSelectedPageRows = 1000;
+constexpr std::size_t kPinBytesMax = 4U << 20U;  // the state must fit into one value of the target
 
 // Orders integers of any size, or dates and times. A time without a zone counts as UTC.
 struct Rank {
@@ -155,10 +156,11 @@ bool RowSelector::changes_parents(std::size_t level) const {
 
 std::set<std::string> RowSelector::matches_at(std::size_t level) {
   const auto look_up = [&] { return matches_of_children(operation_.change.path[level], parents_at(level)); };
-  if (!changes_parents(level)) return look_up();
+  if (work_.atomicity == Atomicity::kTransaction || !changes_parents(level)) return look_up();
   const std::string pin = work_.pinned(changed_.name, fmt::format("{}{}", selection_pins(operation_), level), [&] {
     std::string list = "[";
     for (const std::string& match : look_up()) list.append(list.size() > 1 ? "," : "").append(cdc::json_quote(match));
+    if (list.size() > kPinBytesMax) throw Incomparable();
     return list + ']';
   });
   JsonDocument document;

@@ -18,7 +18,7 @@ inline constexpr std::size_t kMatchesPerRead = 100;
 class RowSelector {
  public:
   using Rows = std::vector<StoredRow>;
-  // The target has returned a value in a form that cannot be compared with a bound.
+  // The target has returned a value in a form that cannot be compared with a bound, or the selection is too large for a pin.
   struct Incomparable : std::exception {};
 
   RowSelector(Workspace& work, const BulkOperation& operation, const Table& changed)
