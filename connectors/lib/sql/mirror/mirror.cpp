@@ -180,10 +180,22 @@ bool Mirror::accepts(const Batch& batch, std::uint32_t begin, std::uint32_t end)
   return is_stored_;
 }
 
+// A write that has failed may still have committed marks, even after the next raise had listed them.
+void Mirror::begin_write(const std::string& queue) {
+  if (!unfinished_writes_.insert(queue).second) tracking_.marks.raise_all_later();
+}
+
+void Mirror::end_write(SqlStore& store, const std::string& queue) {
+  tracking_.marks.raise();
+  unfinished_writes_.erase(queue);
+  share_publications(store);
+}
+
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   order_notes_.forget(ordered_partition(batch.abi()));
   const std::string& queue = open_queues_.at(partition_name(batch));
+  begin_write(queue);
   std::optional<Outcome> fault;
   for (std::uint32_t next = begin; begin < end && !fault; begin = next) {
     next = end_of_transaction(batch, begin, end);
@@ -191,8 +203,7 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
                  [&] { return BatchTables(batch, begin, next).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
     fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, next, queue);
   }
-  tracking_.marks.raise();
-  share_publications(store);
+  end_write(store, queue);
   return fault;
 }
 
@@ -200,10 +211,10 @@ std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const Block
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   order_notes_.forget(ordered_partition(batch.first_records().abi()));
   const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
+  begin_write(queue);
   store.expect(queue, [&] { return BatchTables(batch).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
   const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
-  tracking_.marks.raise();
-  share_publications(store);
+  end_write(store, queue);
   return next;
 }
 

@@ -75,6 +75,8 @@ class Mirror {
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
   void share_publications(SqlStore& store);
+  void begin_write(const std::string& queue);
+  void end_write(SqlStore& store, const std::string& queue);
   [[nodiscard]] std::string choose_queue(const Assignment& part, const OffsetHistory& history);
 
   const Dialect& dialect_;
@@ -91,6 +93,7 @@ class Mirror {
   std::set<std::string> unordered_;           // the source tables that check_order has marked in this transaction
   Acknowledgements followed_acknowledgements_;
   std::map<std::string, std::string> open_queues_;  // by partition_name
+  std::set<std::string> unfinished_writes_;         // by open queue
   std::set<std::string> shared_publications_;       // each after its origin
   std::vector<TrackedTable> unshared_;              // committed tables whose publications are new
   bool is_stored_ = false;

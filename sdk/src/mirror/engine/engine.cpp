@@ -33,10 +33,10 @@ class Engine::Impl {
   void show(const std::string& key, const TrackedTable& table, const TableActivity& activity = {}) {
     status.show(key, table.is_foreign_to(job) ? TrackedTable() : table, activity);
   }
-  // Shows what a commit whose response was lost has done. Call after the topic's next commit, which has waited for that one to end.
+  // Shows what a commit whose response was lost has done. Call after a commit that has waited for that one's locks.
   void show_lost_commit(Store& store, const std::string& topic, const TrackedTables& just_shown);
-  // Runs `work`, which commits, until it succeeds or no table is to blame.
-  [[nodiscard]] std::optional<Outcome> attempt(Backend backend, const std::string& topic, Remedies& remedies,
+  // Runs `work`, which commits, until it succeeds or no table is to blame. `queue` belongs to the partition or held table that it locks.
+  [[nodiscard]] std::optional<Outcome> attempt(Backend backend, const std::string& topic, const std::string& queue, Remedies& remedies,
                                                const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);
   // Like Engine::write, but stops at Remedies::cut.
   [[nodiscard]] std::optional<Outcome> write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
@@ -55,12 +55,11 @@ class Engine::Impl {
   LossLog losses{context};
   std::string job;
   std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
-  std::set<std::string> failed_topics;                 // whose last transaction has failed, and may have committed
+  std::set<std::string> failed_queues;                 // whose last transaction has failed, and may have committed
   std::function<void(const TrackedTable&)> observer;
 };
 
 void Engine::Impl::show_lost_commit(Store& store, const std::string& topic, const TrackedTables& just_shown) {
-  if (!failed_topics.contains(topic)) return;
   const TrackedTables stored = TableStore(store).list();
   for (const std::string& key : status.keys_of(topic)) {
     if (!stored.contains(key)) show(key, {});
@@ -68,10 +67,9 @@ void Engine::Impl::show_lost_commit(Store& store, const std::string& topic, cons
   for (const auto& [key, table] : stored) {
     if (table.topic == topic && !just_shown.contains(key)) show(key, table);
   }
-  failed_topics.erase(topic);
 }
 
-std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string& topic, Remedies& remedies,
+std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string& topic, const std::string& queue, Remedies& remedies,
                                              const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work) {
   MirrorTransaction::Result result;
   while (true) {
@@ -92,7 +90,7 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
       const bool rejected =
           dynamic_cast<const RecordError*>(&error) != nullptr || (failure != nullptr && backend.target.is_record_fault(*failure));
       if (!again && (!rejected || transaction.blames_no_record())) {
-        failed_topics.insert(topic);
+        failed_queues.insert(queue);
         if (failure == nullptr && rejected) throw ConnectorError(error.outcome().code, error.what());
         throw;
       }
@@ -104,7 +102,8 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
   for (const auto& [key, table] : result.tables) {
     if (observer) observer(table);
   }
-  show_lost_commit(backend.store, topic, result.tables);
+  if (failed_queues.contains(queue)) show_lost_commit(backend.store, topic, result.tables);
+  failed_queues.erase(queue);
   return std::nullopt;
 }
 
@@ -112,7 +111,7 @@ std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batc
                                                      const std::string& open, Remedies& remedies) {
   const std::string topic = fmt::format("{}/{}", batch.stream(), batch.topic());
   // Records after the last commit marker wait in the queue `open`, so that a source transaction can span batches and restarts.
-  return attempt(backend, topic, remedies, [&](MirrorTransaction& transaction) {
+  return attempt(backend, topic, open, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = backend.store.lock_progress(batch);
     std::uint32_t first = begin;
     while (first < end && batch[first].offset() < progress.next_offset) ++first;
@@ -174,7 +173,7 @@ std::uint64_t Engine::Impl::write_mixed(Backend backend, const BlockBatch& batch
   Remedies remedies;
   std::uint64_t next = batch[0].offset;
   bool is_first_attempt = true;
-  static_cast<void>(attempt(backend, topic, remedies, [&](MirrorTransaction& transaction) {
+  static_cast<void>(attempt(backend, topic, open, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = backend.store.lock_progress(firsts);
     const bool takes = std::exchange(is_first_attempt, false) && count > 0 && progress.next_offset <= next;
     const bool is_open = takes && apply_mixed(transaction, batch, count, topic, open, progress);
@@ -242,7 +241,7 @@ std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, con
   const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
   Remedies remedies;
   std::uint64_t next = batch[0].offset;
-  static_cast<void>(impl_->attempt(backend, topic, remedies, [&](MirrorTransaction& transaction) {
+  static_cast<void>(impl_->attempt(backend, topic, queue, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = backend.store.lock_progress(firsts);
     const bool can_start = progress.next_offset <= next && backend.store.read_queue(queue, 0).empty();
     std::uint64_t end = next;
@@ -267,7 +266,7 @@ bool Engine::retry(Backend backend, const std::string& key) {
   bool held = true;
   std::size_t tried = 0;
   const std::string topic = impl_->status.topic_of(key);
-  const auto fault = impl_->attempt(backend, topic, remedies, [&](MirrorTransaction& transaction) {
+  const auto fault = impl_->attempt(backend, topic, key, remedies, [&](MirrorTransaction& transaction) {
     if (!remedies.holds.empty() && tried > 1) remedies = {.care = remedies.care, .cut = (tried / 2) + 1};
     tried = 0;
     transaction.retry(key, tried);
