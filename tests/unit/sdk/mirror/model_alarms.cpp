@@ -47,6 +47,7 @@ bool ModelAlarms::is_unannounced(const std::string& name) const {
 
 void ModelAlarms::check(bool has_maintained) {
   note_missable_cascades();
+  has_retried_ = has_maintained;
   has_outage_ = has_outage_ && !has_maintained;
   for (const auto& [topic, sent] : sink_.sent()) settled_[topic] = has_outage_ ? std::min(settled_[topic], sent) : sent;
   if (has_maintained && !db_.rejects_poison && is_settled(sink_.attempted)) {
@@ -135,7 +136,8 @@ bool ModelAlarms::is_applied(const Milestone& milestone) const {
   const auto delays = [&](const Condition& shown) {
     return shown.code == "mirror.held" && is_same_table(shown.subject, milestone.name) && shown.subject.size() >= milestone.name.size() &&
            (mentions(shown, "the value is poison") || mentions(shown, "is being renamed") ||
-            (milestone.kind == Milestone::Kind::kGone && mentions(shown, "the type is fixed")));
+            (milestone.kind == Milestone::Kind::kGone && mentions(shown, "the type is fixed")) ||
+            (!has_retried_ && mentions(shown, "does not exist")));
   };
   return milestone.offset < offset_in(settled_, milestone.topic) && std::ranges::none_of(shown_, delays);
 }

@@ -60,6 +60,7 @@ class ModelAlarms {
   std::vector<Condition> shown_;
   Offsets settled_;                     // the status must reflect the records before these
   bool has_outage_ = false;             // since the last maintenance, which refreshes the status
+  bool has_retried_ = false;            // the sink's last call has retried the held tables
   std::uint64_t cured_rejections_ = 0;  // Database::rejections when the sink could last retry them all
   Offsets cured_at_;                    // a crash can undo the cure until these records are delivered again
   std::vector<DroppedTarget> dropped_targets_;
