@@ -485,6 +485,7 @@ BulkEvent MirrorTransaction::bulk_event(const Event& event) const {
 // An endless queue would fill the target's disk and stop every table.
 void MirrorTransaction::hold(const std::string& key, TrackedTable& table, const Event& event) {
   if (table.queued_bytes < 0) return;
+  if (event.marker == MarkerKind::kBulk) mirror_.note_queued(table, bulk_event(event));
   const Record record = rows_ != nullptr ? rows_->record() : event.record;
   table.queued_bytes += std::ssize(record.payload_or_empty());
   if (table.queued_bytes <= kQueueBytesMax || !mirror_.replaces(event.source.info)) return queues_.push(key, record);

@@ -131,6 +131,10 @@ void TableMirror::skip_name(const TrackedTable& table) {
   if (uncommitted_ != nullptr) uncommitted_->note_skipped_name(table);
 }
 
+void TableMirror::note_queued(const TrackedTable& table, const BulkEvent& event) {
+  if (uncommitted_ != nullptr && event.change && !event.change->path.empty()) uncommitted_->note_queued_cascade(table, event.id);
+}
+
 void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset) {
   // A table that was created empty begins in the phase kStreaming, and has no end marker.
   table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);

@@ -51,6 +51,8 @@ class TableMirror {
   void release(TrackedTable& table);
   // The events of this name are skipped in favour of the table's later name.
   void skip_name(const TrackedTable& table);
+  // The table is held, and the event goes to its queue.
+  void note_queued(const TrackedTable& table, const BulkEvent& event);
   // `change` is null for a schema marker.
   void apply(TrackedTable& table, const EventSource& source, RowChange* change, OfferedBlock& block);
   void apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);

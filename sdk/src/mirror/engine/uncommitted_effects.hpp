@@ -17,6 +17,8 @@ class UncommittedEffects {
   virtual void note_skipped_name(const TrackedTable& table) = 0;
   // The table has got its name in a swap, so it does not wait for a rename away from that name to commit.
   virtual void note_swap(const TrackedTable& table) = 0;
+  // The held table queues a cascade, while the tables through which it selects its rows move on. A repeated attempt must not apply it.
+  virtual void note_queued_cascade(const TrackedTable& table, const std::string& id) = 0;
   // Runs before a transaction writes a table that is reloading. Throws if an attempt that did not commit has given up its staging table.
   virtual void check_reload(const TrackedTable& table) = 0;
 };

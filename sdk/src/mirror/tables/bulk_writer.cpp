@@ -85,6 +85,10 @@ class BulkRowWriter {
   bool changes_key_ = false;
 };
 
+std::string result_pin(bool is_staged, const std::string& id) {
+  return (is_staged ? "staged bulk:" : "bulk:") + id;
+}
+
 }  // namespace
 
 bool write_bulk_rows(Workspace& work, const Table& table, const BulkOperation& operation) {
@@ -95,8 +99,7 @@ bool write_bulk_rows(Workspace& work, const Table& table, const BulkOperation& o
   work.barrier(live);
   for (const TrackedTable* const read : operation.tables) work.note_use(read->target.table);
   work.forget_pins(live, selection_pins(operation));  // of an attempt that has finished the change
-  const std::string name = (table.staging_for.empty() ? "bulk:" : "staged bulk:") + operation.id;
-  return work.pinned(live, name, [&]() -> std::string {
+  return work.pinned(live, result_pin(!table.staging_for.empty(), operation.id), [&]() -> std::string {
     try {
       BulkRowWriter(work, table, operation).run();
       return "done";
@@ -104,6 +107,11 @@ bool write_bulk_rows(Workspace& work, const Table& table, const BulkOperation& o
       return "failed";
     }
   }) == "done";
+}
+
+void give_up_bulk_rows(Workspace& work, const std::string& table, const std::string& id) {
+  if (work.atomicity != Atomicity::kNone) return;
+  for (const bool is_staged : {false, true}) static_cast<void>(work.pinned(table, result_pin(is_staged, id), [] { return "failed"; }));
 }
 
 }  // namespace sluice::mirror

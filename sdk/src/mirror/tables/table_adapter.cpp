@@ -272,6 +272,10 @@ void TableAdapter::note_swap(const TrackedTable& table) {
   work_.layouts.save(table.target.table, {});
 }
 
+void TableAdapter::note_queued_cascade(const TrackedTable& table, const std::string& id) {
+  give_up_bulk_rows(work_, table.target.table, id);
+}
+
 void TableAdapter::rename(const TargetName& from, const TargetName& to) {
   std::string source = work_.layouts.get(from.table).source;
   // An attempt that did not commit may have abandoned the table, which removes the source from its layout.

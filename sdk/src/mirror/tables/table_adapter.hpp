@@ -52,6 +52,7 @@ class TableAdapter final : public Target, public UncommittedEffects {
 
   void note_skipped_name(const TrackedTable& table) override;
   void note_swap(const TrackedTable& table) override;
+  void note_queued_cascade(const TrackedTable& table, const std::string& id) override;
   void check_reload(const TrackedTable& table) override;
 
   // Call in a transaction of its own for a record that will be dead-lettered.

@@ -77,6 +77,24 @@ TEST_F(BulkTest, AnInterruptedDeleteFindsTheChildrenOfRowsThatItHasDeleted) {
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(BulkTest, ACascadeThatAnUncommittedAttemptHasHeldDoesNotUseTheLaterRowsOfItsParent) {
+  const auto& parent = load({{"1", "0", "parent"}});
+  const auto& child = load({{"1", "1", "child"}});
+  db.rejects_poison = true;
+  source.emit_bulk(child, {.values = {{"label", "\"poison\""}},
+                           .path = {{.columns = {"alt"}, .table = "1", .referenced = {"id"}}},
+                           .terms = {{.column = "id", .value = "1"}}});
+  source.emit_bulk(parent, deletion({{.column = "id", .value = "1"}}));
+  db.fault_point = [&] {
+    if (db.tables.at("t1").rows.empty()) throw ConnectorError("memory.outage", "the connection is lost");
+  };
+  EXPECT_THROW(sink.drain(), ConnectorError);
+  db.fault_point = [] {};
+  sink.stop();
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t2"));
+}
+
 TEST_F(BulkTest, TextKeysCanIgnoreCase) {
   load({{"1", "0", "Ann"}, {"2", "0", "bob"}});
   const auto& child = load({{"1", "0", "ANN"}, {"2", "0", "ann"}, {"3", "0", "Bob"}, {"4", "0", "eve"}});
