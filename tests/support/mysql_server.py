@@ -3,6 +3,7 @@
 import getpass
 import os
 import shutil
+import signal
 import tempfile
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -12,6 +13,7 @@ import pymysql  # type: ignore[import-untyped]
 
 from tests.support.catalogue import PASSWORD, run
 from tests.support.server import Server
+from tests.support.waiting import wait_for
 
 # "mariadb", or a version that tests/servers/mysql_cdc/install.sh installs.
 FLAVOR = os.environ.get("SLUICE_TEST_MYSQL", "mariadb")
@@ -90,6 +92,24 @@ class MysqlServer(Server):
 
     def provision(self) -> None:
         self.sql(f"SET sql_log_bin = 0; CREATE USER sluice IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON *.* TO sluice")
+
+    def next_second(self) -> None:
+        """Waits for it, because the times in the catalog, and in MariaDB's binary log, have no fraction."""
+        now = self.sql("SELECT NOW()")
+        wait_for(lambda: self.sql("SELECT NOW()") > now, "the next second", interval=0.1)
+
+    def back_up(self) -> None:
+        self.stop(signal.SIGTERM)
+        shutil.copytree(self.directory / "data", self.directory / "backup")
+        self.start()
+
+    def restore(self) -> None:
+        """Loses the transactions since `back_up`. Like a real restore or reboot, it does not end in the second in which they began."""
+        self.next_second()
+        self.stop()
+        shutil.rmtree(self.directory / "data")
+        (self.directory / "backup").rename(self.directory / "data")
+        self.start()
 
     def login(self, database: str) -> dict[str, Any]:
         """The connection keys of a connector."""

@@ -3,7 +3,6 @@
 import atexit
 import functools
 import re
-import shutil
 import signal
 import threading
 import unittest
@@ -161,16 +160,11 @@ class FilePositions(StockCase):
     def test_another_history_stops_the_connector_and_gtids_take_over_without_a_snapshot(self):
         server = StockServer.launch(self.addCleanup)
         job = self.mirror(server=server)
-        server.stop(signal.SIGTERM)
-        shutil.copytree(server.directory / "data", server.directory / "backup")
-        server.start()
+        server.back_up()
         job.source("UPDATE items SET v = 'lost'")
         job.converges("items")
         with job.down():
-            server.stop()
-            shutil.rmtree(server.directory / "data")
-            (server.directory / "backup").rename(server.directory / "data")
-            server.start()
+            server.restore()
             job.source("UPDATE items SET v = 'same'")
         job.complains("position_lost .*restored or reset", "generation")
         self.start_over(job)

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Failovers, unusual transactions, and writes that have no row events."""
-import shutil
 import signal
 import zlib
 
@@ -13,12 +12,6 @@ from tests.support.waiting import wait_for
 MARIADB = FLAVOR == "mariadb"
 UNKNOWN_EVENT = 99
 HUNDRED = "(WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n + 1 FROM s WHERE n < 99) SELECT n FROM s)"
-
-
-def next_second(job):
-    """The times in the server's catalog have no fraction."""
-    now = job.source("SELECT NOW()")
-    wait_for(lambda: job.source("SELECT NOW()") > now, "the next second", interval=0.1)
 
 
 class Transactions(CaptureCase):
@@ -72,17 +65,12 @@ class Transactions(CaptureCase):
         server = MysqlServer.launch(self.addCleanup)
         job = self.mirror(THREE_ITEMS, server)
         with job.down():
-            server.stop(signal.SIGTERM)
-            shutil.copytree(server.directory / "data", server.directory / "backup")
-            server.start()
+            server.back_up()
             job.source(f"INSERT INTO items SELECT a.n * 100 + b.n + 10, 'lost' FROM {HUNDRED} a, {HUNDRED} b")
             job.capture_options = "batching.max_records = 20\nrate_limit.records_per_second = 100"
         job.wait(lambda: job.target("SELECT 1 FROM items WHERE v = 'lost' LIMIT 1"), "the first rows of the transaction")
         with job.down():
-            server.stop()
-            shutil.rmtree(server.directory / "data")
-            (server.directory / "backup").rename(server.directory / "data")
-            server.start()
+            server.restore()
             job.source("UPDATE items SET v = 'same GTID'")
             job.capture_options = ""
         job.converges("items")
@@ -132,10 +120,10 @@ class WritesWithoutRows(CaptureCase):
     def test_a_dump_that_is_restored_without_the_log_is_noticed(self):
         job = self.mirror()
         for statement in ("CREATE INDEX by_v ON items (v)", "OPTIMIZE TABLE items", "TRUNCATE items"):
-            next_second(job)
+            job.source.server.next_second()
             job.source(statement)
             job.converges("items")
-        next_second(job)
+        job.source.server.next_second()
         self.assertEqual(job.snapshots("items"), 1)
         with job.down():
             job.source(f"SET @@SESSION.SQL_LOG_BIN = 0; DROP TABLE items; {THREE_ITEMS}")
@@ -143,7 +131,7 @@ class WritesWithoutRows(CaptureCase):
 
     def test_a_change_of_file_permissions_at_a_restart_needs_no_snapshot(self):
         job = self.mirror()
-        next_second(job)
+        job.source.server.next_second()
         job.source.server.stop()
         for file in (job.source.server.directory / "data" / job.name).iterdir():
             file.chmod(0o600)
