@@ -11,11 +11,20 @@ import sys
 import traceback
 from collections.abc import Iterator
 from pathlib import Path
-from typing import ClassVar
+
+from . import http_errors
+from ._error_types import RETRY_AFTER_LIMIT as RETRY_AFTER_LIMIT
+from ._error_types import AmbiguousError as AmbiguousError
+from ._error_types import CancelledError as CancelledError
+from ._error_types import ConfigError as ConfigError
+from ._error_types import ConnectorError as ConnectorError
+from ._error_types import FatalError as FatalError
+from ._error_types import RecordError as RecordError
+from ._error_types import SluiceError as SluiceError
+from ._error_types import TransientError as TransientError
 
 _SDK = str(Path(__file__).parent) + "/"
 _FRAMES_SHOWN = 8
-RETRY_AFTER_LIMIT = 86_400.0  # seconds
 LIBRARY_ERROR = "plugin.library_error"
 CHECK_RESULT = "_sluice_check_result"  # the attribute that check_connectivity sets on an exception that it has retried
 TRACEBACK = "_sluice_traceback"  # the attribute that back_end_error sets
@@ -24,60 +33,6 @@ _NEUTRAL_BASES = (object, BaseException, Exception, RuntimeError, EOFError)
 _LANGUAGE_MODULES = ("builtins", "re", "struct")
 _DB_API_MISTAKES = ("DataError", "IntegrityError", "NotSupportedError", "ProgrammingError")
 _CAUSES_MAX = 16
-
-
-class SluiceError(Exception):
-    """Base of the errors that the daemon understands. `code` is stable, such as "acme.login"; `retry_after` is in seconds."""
-
-    outcome_class: ClassVar[str] = "fatal"
-    scope: ClassVar[str] = "connector"
-    pointer = ""
-
-    def __init__(self, code: str, text: str, *, hint: str = "", http_status: int = 0, retry_after: float | None = None) -> None:
-        super().__init__(text)
-        self.code, self.text, self.hint, self.http_status, self.retry_after = code, text, hint, http_status, retry_after
-
-
-class ConnectorError(SluiceError):
-    """The back end is unreachable or refuses the connector, and no record is at fault. The daemon retries without limit."""
-
-    outcome_class = "transient"
-
-
-class TransientError(SluiceError):
-    """This record may succeed later."""
-
-    outcome_class, scope = "transient", "record"
-
-
-class AmbiguousError(SluiceError):
-    """A request that is not idempotent got no response. The daemon retries it and counts a possible duplicate."""
-
-    outcome_class, scope = "ambiguous", "record"
-
-
-class RecordError(SluiceError):
-    """This record can never succeed. By default it becomes a dead letter."""
-
-    outcome_class, scope = "permanent", "record"
-
-
-class FatalError(SluiceError):
-    """The connector cannot continue. The daemon stops it."""
-
-
-class ConfigError(SluiceError):
-    """A setting must change. `pointer` is its JSON pointer, such as "/url"."""
-
-    outcome_class = "invalid_config"
-
-    def __init__(self, pointer: str, text: str, *, hint: str = "") -> None:
-        super().__init__("config.invalid", text, hint=hint)
-        self.pointer = pointer
-
-
-class CancelledError(BaseException):
-    """The connector must stop. Like KeyboardInterrupt, it passes `except Exception`."""
 
 
 class _Cancelled(SluiceError):
@@ -146,8 +101,6 @@ def classify(error: BaseException, call: str) -> SluiceError:
         return checked
     if isinstance(error, CancelledError):
         return _Cancelled("plugin.cancelled", f"{call} was cancelled")
-    from . import http_errors  # it imports this module
-
     if isinstance(error, json.JSONDecodeError) and (unreadable := http_errors.decode_error(error, is_read=call == "poll")):
         return unreadable
     if isinstance(error, ExceptionGroup):

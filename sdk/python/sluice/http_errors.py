@@ -8,7 +8,7 @@ import time
 import traceback
 from typing import Any
 
-from .errors import RETRY_AFTER_LIMIT, ConnectorError, SluiceError
+from ._error_types import RETRY_AFTER_LIMIT, ConnectorError, SluiceError
 
 _BODY_BYTES_READ = 64 << 10
 _HTML = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)

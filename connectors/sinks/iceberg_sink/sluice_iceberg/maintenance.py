@@ -6,22 +6,20 @@ Each step is a commit that requires the connector's last snapshot to be the head
 import contextlib
 import time
 from collections.abc import Iterable
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.table import Table
 from pyiceberg.table import update as rest
 from pyiceberg.table.snapshots import Snapshot
-from sluice import SluiceError
+from sluice import Context, Counter, SluiceError
 
 from . import policy
-from .checkpoint import decode_checkpoint
+from .checkpoint import Checkpoint, decode_checkpoint
 from .compaction import compact
 from .expiry import find_expired, unused_files
-from .lake import retried_errors
-
-if TYPE_CHECKING:
-    from .target import Attempt, Target
+from .lake import Lake, retried_errors
+from .snapshot import Attempt, FileChanges
 
 RELOAD_BRANCH = "sluice_reload"
 _CHECKPOINT_PREFIX = "sluice.checkpoint."
@@ -29,10 +27,29 @@ _EXPIRED_SHARE_MIN = 0.1  # an expiry looks at every snapshot, so it waits for s
 _FAILURES_SHOWN = 3
 
 
+class ClaimedTable(Protocol):
+    """A table whose snapshots carry the connector's checkpoint."""
+
+    label: str
+
+    @property
+    def table(self) -> Table: ...
+
+    @property
+    def property_name(self) -> str: ...
+
+    def refresh(self) -> Checkpoint: ...
+
+    def send_snapshot(self, changes: FileChanges, attempts: list[Attempt]) -> None: ...
+
+
 class Maintenance:
-    def __init__(self, target: "Target") -> None:
+    def __init__(self, target: ClaimedTable, lake: Lake, context: Context, written_bytes: Counter, *, has_updates: bool) -> None:
         self._target = target
-        self._context = target.session.context
+        self._lake = lake
+        self._context = context
+        self._written_bytes = written_bytes
+        self._has_updates = has_updates
         self._failures = 0
         self._table_uuid: object = None
         self._uncleaned: dict[int, Snapshot] = {}  # may have expired, and may still have files
@@ -74,7 +91,7 @@ class Maintenance:
     def _compact(self) -> None:
         target = self._target
         head = target.table.metadata.current_snapshot_id
-        changes = compact(target.table, target.session.settings.mode != "append", self._context.stop.is_set)
+        changes = compact(target.table, self._has_updates, self._context.stop.is_set)
         if not changes:
             return
         attempts: list[Attempt] = []
@@ -85,7 +102,7 @@ class Maintenance:
             if target.refresh().snapshot != attempts[0].snapshot and target.table.metadata.current_snapshot_id != head:
                 _delete(target.table, attempts[0].paths)
             raise
-        target.session.written_bytes.add(attempts[0].data_bytes)
+        self._written_bytes.add(attempts[0].data_bytes)
 
     def _expire(self) -> None:
         table = self._target.table
@@ -98,7 +115,7 @@ class Maintenance:
             unchanged = [rest.AssertRefSnapshotId(ref=name, snapshot_id=ref.snapshot_id) for name, ref in metadata.refs.items()]
             updates: list[rest.TableUpdate] = [rest.RemoveSnapshotRefUpdate(ref_name=name) for name in expired.refs]
             updates += [rest.RemoveSnapshotsUpdate(snapshot_ids=[each.snapshot_id]) for each in expired.snapshots]  # older catalogs take only one
-            self._target.session.lake.commit(table, unchanged, updates)
+            self._lake.commit(table, unchanged, updates)
         if self._uncleaned:
             _delete(table, unused_files(table, self._uncleaned.values()))
             self._uncleaned = {}

@@ -16,9 +16,8 @@ from sluice import ConnectorError, TransientError, mirror
 from .checkpoint import Checkpoint, decode_checkpoint
 from .links import Links, Wanted
 from .maintenance import RELOAD_BRANCH as BRANCH
-from .snapshot import FileChanges, SnapshotWriter, snapshot_of, summary_of, view_of
+from .snapshot import Attempt, FileChanges, SnapshotWriter, snapshot_of, summary_of, view_of
 from .table_copy import Copy
-from .target import Attempt
 
 
 class Reload(Copy):

@@ -35,6 +35,13 @@ class FileChanges:
         self.removed.update(file.file_path for file in (task.file, *own_deletes(task)))
 
 
+@dataclasses.dataclass
+class Attempt:
+    snapshot: int
+    paths: list[str]
+    data_bytes: int
+
+
 class _DeleteManifestWriter(ManifestWriterV2):
     def content(self) -> ManifestContent:
         return ManifestContent.DELETES

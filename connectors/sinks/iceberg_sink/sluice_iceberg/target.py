@@ -2,7 +2,6 @@
 """One table of a connector, and the commit protocol. docs/adr/0051-iceberg-commits.md explains it."""
 import contextlib
 import copy
-import dataclasses
 import uuid
 from collections.abc import Callable, Sequence
 
@@ -21,7 +20,7 @@ from .names import REGISTRY_TABLE
 from .policy import has_narrow_numbers
 from .registry import Registry
 from .settings import Settings
-from .snapshot import FileChanges, SnapshotWriter, live_rows, summary_of, view_of
+from .snapshot import Attempt, FileChanges, SnapshotWriter, live_rows, summary_of, view_of
 
 _ATTEMPTS = 5
 
@@ -57,13 +56,6 @@ class Session:
             raise _fenced(self.lake.label(REGISTRY_TABLE))
 
 
-@dataclasses.dataclass
-class Attempt:
-    snapshot: int
-    paths: list[str]
-    data_bytes: int
-
-
 class Target:
     """A subclass buffers the rows. `state` describes the table together with that buffer."""
 
@@ -78,7 +70,7 @@ class Target:
         self._table: Table | None = None
         self._is_claimed = False
         self._attempts: list[Attempt] = []  # to commit the buffer; each may have succeeded
-        self._maintenance = Maintenance(self)
+        self._maintenance = Maintenance(self, session.lake, session.context, session.written_bytes, has_updates=session.settings.mode != "append")
 
     @property
     def table(self) -> Table:

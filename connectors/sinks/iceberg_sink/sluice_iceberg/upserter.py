@@ -24,8 +24,8 @@ from .manifests import plan_files
 from .merge import ChangeBuffer, Key, Matcher
 from .message import Later, Message
 from .row_format import RowFormat
-from .snapshot import FileChanges
-from .target import Attempt, Session
+from .snapshot import Attempt, FileChanges
+from .target import Session
 from .unlisted_rows import UnlistedRows
 from .values import Column
 
