@@ -74,6 +74,15 @@ class ChangedTypes(CaptureCase):
         job.target(job.holds("items", "cannot store", "MODIFY").hint.removeprefix("Run ").partition(" on the target.")[0])
         self.assert_same_definition(job)
 
+    def test_a_number_takes_the_name_of_a_text_that_the_sink_has_indexed(self):
+        job = self.mirror("CREATE TABLE items (n INT, a TEXT, b TEXT, c INT); INSERT INTO items VALUES (1, 'a', 'b', 3)")
+        for migration in ("DROP a, ADD a SMALLINT", "DROP b, CHANGE c B INT"):
+            job.source("UPDATE items SET n = n + 1")
+            job.converges("items")
+            self.assertRegex(job.target("SHOW CREATE TABLE items")[0][1], r"KEY `sluice_index_.*\(46\)")
+            job.source(f"ALTER TABLE items {migration}; UPDATE items SET n = n + 1")
+            job.converges("items")
+
 
 class ExcludedColumns(CaptureCase):
     whole_transactions = True

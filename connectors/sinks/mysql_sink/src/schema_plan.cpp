@@ -2,6 +2,7 @@
 #include "schema_plan.hpp"
 
 #include <algorithm>
+#include <functional>
 
 #include <fmt/format.h>
 
@@ -9,6 +10,7 @@
 
 #include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mysql_sink {
 
@@ -146,6 +148,8 @@ void SchemaPlan::write_step(const Step& step, const mirror::ColumnPlan& plan) {
   const auto retypes_it = [&](const Step& other) { return other.kind == kRetype && other.wanted == step.wanted; };
   switch (step.kind) {
     case kDrop:
+      // The server gives the index of a dropped column to the column that takes its name in the same statement.
+      retypes_ = retypes_ || sql::find_ignoring_case(wanted_, step.name, std::mem_fn(&mirror::PlanColumn::name)) != nullptr;
       return add_clause("DROP COLUMN " + quote_name(step.name), !step.is_refused,
                         fmt::format("{}, and table {} has another column of that name", renamed(), table_.quoted()));
     case kRename:

@@ -49,7 +49,7 @@ class SchemaPlan {
   [[nodiscard]] const std::string& clauses() const { return clauses_; }
   // Why existing rows lack values afterwards, or an empty text.
   [[nodiscard]] const std::string& lost() const { return lost_; }
-  // Whether a column changes its type.
+  // Whether a column changes its type, or is replaced by another of the same name.
   [[nodiscard]] bool retypes() const { return retypes_; }
   // The columns that are added with their initial value as the default.
   [[nodiscard]] const std::vector<std::string>& filled() const { return filled_; }
