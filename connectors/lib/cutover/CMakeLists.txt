@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector_library(sluice_cutover sluice::sdk_mirror)
+sluice_connector_library(sluice_cutover sluice::sdk_mirror sluice_sql_tokens)

@@ -5,12 +5,12 @@
 #include <map>
 #include <utility>
 
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cutover {
 namespace {
 
+using sql::Token, sql::Tokens;
 using Kind = Expression::Kind;
 
 constexpr int kNestingMax = 200;
@@ -208,7 +208,7 @@ class Parser {
 }  // namespace
 
 std::optional<Expression> Expression::parse(std::string_view text, Dialect dialect) {
-  const std::vector<Token> tokens = tokenize(text, dialect);
+  const std::vector<Token> tokens = sql::tokenize(text, syntax_of(dialect));
   return Parser(Tokens(tokens), dialect).run();
 }
 

@@ -9,8 +9,13 @@
 #include <vector>
 
 #include "connectors/lib/cutover/schema.hpp"
+#include "connectors/lib/sql/tokens/tokens.hpp"
 
 namespace sluice::cutover {
+
+[[nodiscard]] inline const sql::Syntax& syntax_of(Dialect dialect) {
+  return dialect == Dialect::kMysql ? sql::kPrintedByMysql : sql::kPrintedByPostgres;
+}
 
 struct Expression {
   enum class Kind : std::uint8_t { kColumn, kNumber, kString, kBytes, kBits, kKeyword, kCall, kOperator, kCast, kArray };

@@ -11,7 +11,7 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
-#include "connectors/lib/cutover/tokens.hpp"
+#include "connectors/lib/cutover/expression.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -195,7 +195,8 @@ void Table::keep_columns(const std::set<std::string>& names) {
     return found != nullptr && !names.contains(found->name);
   };
   const auto mentions_hidden = [&](const std::string& expression) {
-    return std::ranges::any_of(tokenize(expression, dialect), [&](const Token& token) { return token.is_name() && is_hidden(token.text); });
+    return std::ranges::any_of(sql::tokenize(expression, syntax_of(dialect)),
+                               [&](const sql::Token& token) { return token.is_name() && is_hidden(token.text); });
   };
   const auto leave_out = [&](bool uses_hidden, std::string_view kind, const std::string& name) {
     if (uses_hidden) notes.push_back({"It uses a column that is not mirrored", fmt::format("{} {}", kind, name)});

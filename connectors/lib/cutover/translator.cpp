@@ -9,8 +9,8 @@
 
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/tokens/tokens.hpp"
 
 namespace sluice::cutover {
 namespace {
@@ -238,7 +238,7 @@ Translator::Sql Translator::cast(const Expression& expression, const std::string
   const std::string& type = expression.text;
   const Expression& value = expression.operands[0];
   if (is_same_dialect() && is_built_in_type(type)) return fmt::format("({})::{}", operand, type);
-  if (value.kind == Kind::kString && is_number_type(type)) return is_number(value.text) ? Sql(value.text) : std::nullopt;
+  if (value.kind == Kind::kString && is_number_type(type)) return sql::is_number(value.text) ? Sql(value.text) : std::nullopt;
   // The target infers the type of a label or a date from the other operand. MySQL has no such literals as arrays and intervals.
   if (value.kind == Kind::kString) {
     const bool is_plain = is_text_type(type) || type == "date" || type == "timestamp without time zone" ||

@@ -10,12 +10,12 @@
 #include <sluice/compare/value_form.hpp>
 #include <sluice/utf8.hpp>
 #include "connectors/lib/cutover/planner.hpp"
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "connectors/lib/mysql/json_numbers.hpp"
 #include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/mysql/schema_reader.hpp"
+#include "connectors/lib/sql/tokens/tokens.hpp"
 
 namespace sluice::mysql {
 namespace {
@@ -54,12 +54,12 @@ bool is_type(std::string_view text) {
                                                             "polygon",      "multipoint",     "multilinestring",
                                                             "multipolygon", "geomcollection", "geometrycollection",
                                                             "uuid",         "inet4",          "inet6"};
-  const std::vector<cutover::Token> tokens = cutover::tokenize(text, cutover::Dialect::kMysql);
-  cutover::Tokens in(tokens);
+  const std::vector<sql::Token> tokens = sql::tokenize(text, sql::kPrintedByMysql);
+  sql::Tokens in(tokens);
   if (!kNames.contains(in.take().spelling)) return false;
   if (in.accept("(")) {
     do {
-      if (in.take().kind != cutover::Token::Kind::kNumber) return false;
+      if (in.take().kind != sql::Token::Kind::kNumber) return false;
     } while (in.accept(","));
     if (!in.accept(")")) return false;
   }
@@ -131,7 +131,7 @@ std::int64_t key_share(const cutover::Table& table, const std::vector<std::strin
 }
 
 std::optional<std::string> number_literal(std::string_view text, Notation notation) {
-  if (!notation) return cutover::is_number(text) ? std::optional(std::string(text)) : std::nullopt;
+  if (!notation) return sql::is_number(text) ? std::optional(std::string(text)) : std::nullopt;
   return notation_literal(text, notation);
 }
 

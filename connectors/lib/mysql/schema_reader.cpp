@@ -13,16 +13,16 @@
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
 #include "connectors/lib/cutover/batch.hpp"
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/cutover/translator.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "connectors/lib/mysql/read_ahead.hpp"
 #include "connectors/lib/mysql/value_survey.hpp"
+#include "connectors/lib/sql/tokens/tokens.hpp"
 
 namespace sluice::mysql {
 namespace {
 
-using cutover::Token, cutover::Tokens;
+using sql::Token, sql::Tokens;
 
 constexpr const char* kDefaultCollations = "SELECT character_set_name, default_collate_name FROM information_schema.character_sets";
 constexpr const char* kLostCharacters = "The server prints `?` for some characters, so the value is not certain";
@@ -62,7 +62,7 @@ class TableReader {
   TableReader(Connection& sql, const std::string& name) : sql_(sql), name_(name) {}
 
   cutover::Table run(std::string_view create) {
-    const std::vector<Token> tokens = cutover::tokenize(create, cutover::Dialect::kMysql);
+    const std::vector<Token> tokens = sql::tokenize(create, sql::kPrintedByMysql);
     Tokens in(tokens);
     while (!in.empty() && !in.peek().is("(")) in.take();
     const Tokens body = in.take_group();

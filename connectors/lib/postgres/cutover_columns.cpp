@@ -7,10 +7,10 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/postgres/column_conversions.hpp"
 #include "connectors/lib/postgres/cutover_planner.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "connectors/lib/sql/tokens/tokens.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -172,7 +172,7 @@ std::string CutoverPlanner::new_default(const cutover::Column& source, const cut
     if (parsed) value = cutover::Translator(this->source(), this->target()).sql(*parsed);
   } else if (const auto text = value_text(*constant, target.type, from_mysql())) {
     if (target.type == "boolean" && (*text == "0" || *text == "1")) return *text == "1" ? "true" : "false";
-    value = cutover::is_number_type(target.type) && cutover::is_number(*text) ? *text : literal(*text);
+    value = cutover::is_number_type(target.type) && sql::is_number(*text) ? *text : literal(*text);
   }
   // One bad default would fail the statement that changes all columns.
   if (value && (target.type == "enum" || is_valid_value(fmt::format("({})::{}", *value, target.type)))) return *value;

@@ -1,54 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "column_attributes.hpp"
 
-#include <algorithm>
 #include <vector>
 
 #include <fmt/format.h>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/sql/tokens/tokens.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
-// Removes and returns a quoted text, a comment or one character. `text` is not empty.
-std::string_view take_token(std::string_view& text) {
-  const char first = text.front();
-  std::size_t size = 1;
-  if (text.starts_with("/*")) {
-    size = std::min(text.find("*/", 2), text.size()) + 2;
-  } else if (first == '\'' || first == '`') {
-    while (size < text.size()) {
-      const char c = text[size++];
-      if (c == first && !text.substr(size).starts_with(first)) break;
-      if (c == first || (c == '\\' && first == '\'')) ++size;
-    }
-  }
-  const std::string_view token = text.substr(0, size);
-  text.remove_prefix(token.size());
-  return token;
-}
-
 // Splits one column's definition at the spaces outside quotes, comments and parentheses. Its expressions get the new `name`.
 std::vector<std::string> definition_words(std::string_view text, std::size_t position, std::string_view name) {
-  while (!text.empty() && take_token(text) != "(") {
-  }
-  std::vector<std::string> words(1);
-  for (std::size_t depth = 0, column = 1; !text.empty() && column <= position;) {
-    const std::string_view token = take_token(text);
-    if (token == "(") ++depth;
-    if (token == ")") {
-      if (depth == 0) break;
-      --depth;
+  const std::vector<sql::Token> tokens = sql::tokenize(text, sql::kPrintedByMysql);
+  sql::Tokens table(tokens);
+  table.skip_to("(");
+  const std::vector<sql::Tokens> columns = table.take_group().items();
+  std::vector<std::string> words;
+  if (position == 0 || position > columns.size()) return words;
+  const char* previous_end = nullptr;
+  int depth = 0;
+  for (sql::Tokens in = columns[position - 1]; !in.empty();) {
+    const sql::Token& token = in.take();
+    if (depth == 0 && token.spelling.data() != previous_end) {
+      words.emplace_back();
+    } else {
+      words.back().append(previous_end, token.spelling.data());
     }
-    if (depth == 0 && token == ",") {
-      ++column;
-    } else if (column == position && depth == 0 && (token == " " || token == "\n")) {
-      if (!words.back().empty()) words.emplace_back();
-    } else if (column == position) {
-      words.back() += token.starts_with('`') && token == words.front() ? name : token;
-    }
+    words.back() += token.kind == sql::Token::Kind::kQuotedName && token.spelling == words.front() ? name : token.spelling;
+    previous_end = token.spelling.data() + token.spelling.size();
+    depth += token.is("(") ? 1 : token.is(")") ? -1 : 0;
   }
-  if (words.back().empty()) words.pop_back();
   return words;
 }
 
@@ -63,14 +46,8 @@ bool is_text_or_blob(const mysql::ColumnType& type) {
 // MariaDB prints a binary default as raw bytes, which a hint cannot show.
 std::string hex_literal(std::string_view quoted) {
   std::string hex = "0x";
-  for (std::size_t i = 1; i + 1 < quoted.size(); ++i) {
-    char c = quoted[i];
-    if (c == '\'' || c == '\\') {
-      const std::size_t special = std::string_view("nrZ0").find(quoted[++i]);
-      c = special == std::string_view::npos ? quoted[i] : "\n\r\x1a"[special];
-    }
-    hex += fmt::format("{:02X}", static_cast<unsigned char>(c));
-  }
+  const std::vector<sql::Token> tokens = sql::tokenize(quoted, sql::kPrintedByMysql, 1);
+  for (const char c : tokens.at(0).text) hex += fmt::format("{:02X}", static_cast<unsigned char>(c));
   return hex;
 }
 

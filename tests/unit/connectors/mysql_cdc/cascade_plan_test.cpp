@@ -17,7 +17,7 @@ TableName in_shop(std::string table) {
 }
 
 KeyChanges changes_in(std::string_view statement) {
-  const std::vector<Token> tokens = tokenize(statement);
+  const std::vector<Token> tokens = sql::tokenize(statement, sql::Syntax::mysql_statement());
   return key_changes(Tokens(tokens), in_shop("t"));
 }
 

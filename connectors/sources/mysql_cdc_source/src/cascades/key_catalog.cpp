@@ -97,7 +97,7 @@ void KeyCatalog::add_lineage(const TableName& table, std::vector<ForeignKey>& fo
 
 const std::vector<ForeignKey>& KeyCatalog::keys_of(const TableName& table) {
   if (const auto found = keys_.find(table); found != keys_.end()) return found->second;
-  const std::vector<Token> tokens = tokenize(statement(table));
+  const std::vector<Token> tokens = sql::tokenize(statement(table), sql::Syntax::mysql_statement());
   std::vector<ForeignKey> keys = tokens.empty() ? visible_keys(table) : key_changes(Tokens(tokens), table).added;
   for (ForeignKey& key : keys) {
     key.parent = server_.fold(key.parent);

@@ -40,13 +40,13 @@ constexpr auto kTypeAliases = std::to_array<std::pair<std::string_view, std::str
 
 DeclaredColumn take_declared_type(Tokens& in) {
   const auto* const alias = std::ranges::find_if(kTypeAliases, [&](const auto& entry) { return in.accept(entry.first); });
-  const std::string base = alias == kTypeAliases.end() ? lower_case(in.take()) : std::string(alias->second);
+  const std::string base = alias == kTypeAliases.end() ? lower_case(in.take().text) : std::string(alias->second);
   std::vector<Tokens> arguments = Tokens(in).take_group().items();
   DeclaredColumn column{take_type_arguments(base, in)};
   using enum Type;
   if (column.type == kDecimal && column.length == 0) column.length = 10;
   if (arguments.empty() && (column.type == kChar || column.type == kBinary || column.type == kBit)) column.length = 1;
-  if (column.type == kFloat && arguments.size() == 1 && parse_number(arguments[0].take()).value_or(0) > kFloatBitsMax)
+  if (column.type == kFloat && arguments.size() == 1 && parse_number(arguments[0].take().text).value_or(0) > kFloatBitsMax)
     column.type = kDouble;
   column.is_rounded = (column.type == kFloat || column.type == kDouble) && arguments.size() == 2;
   if ((column.type == kText || column.type == kBlob) && arguments.empty())
@@ -77,7 +77,7 @@ bool accept_constraint(Tokens& in, ColumnDefinition& definition) {
   } else if (in.accept("constraint")) {
     if (!in.at({"check", "references"})) in.take();
   } else if (in.at({"check", "references"})) {
-    if (!in.accept("check") && in.accept("references")) in.take_table("");
+    if (!in.accept("check") && in.accept("references")) take_table(in, "");
     in.take_group();
     definition.is_checked = true;
   } else {
@@ -108,7 +108,7 @@ bool accept_attribute(Tokens& in, ColumnDefinition& definition) {
   } else if (in.accept("first")) {
     definition.after = "";
   } else if (in.accept("after")) {
-    definition.after = in.take();
+    definition.after = in.take().text;
   } else {
     return accept_constraint(in, definition) || skip_attribute(in);
   }
@@ -121,7 +121,7 @@ bool accept_collation(Tokens& in, std::string& collation) {
   const bool is_charset = in.accept_any({"character set", "charset"});
   if (!is_charset && !in.accept("collate")) return false;
   in.accept("=");
-  std::string name = lower_case(in.take());
+  std::string name = lower_case(in.take().text);
   if (name == "utf8" || name.starts_with("utf8_")) name.insert(4, "mb3");
   // MariaDB's collations uca1400_* take their character set from the context.
   if (name == "default" || name.starts_with("uca")) name = kUnknownCollation;

@@ -8,7 +8,7 @@ namespace {
 
 std::vector<std::string> take_column_list(Tokens& in) {
   std::vector<std::string> names;
-  for (Tokens item : in.take_group().items()) names.push_back(lower_case(item.take()));
+  for (Tokens item : in.take_group().items()) names.push_back(lower_case(item.take().text));
   return names;
 }
 
@@ -25,16 +25,16 @@ void read_foreign_key(Tokens in, const TableName& table, KeyChanges& changes) {
   ForeignKey key{.child = table};
   if (in.accept("constraint")) {
     in.accept("if not exists");
-    if (!in.at({"foreign key"})) key.name = lower_case(in.take());
+    if (!in.at({"foreign key"})) key.name = lower_case(in.take().text);
   }
   if (in.accept("foreign key")) {
     while (!in.empty() && !in.at({"("})) in.take();
     key.columns = take_column_list(in);
   } else {
-    key.columns = {lower_case(in.take())};
+    key.columns = {lower_case(in.take().text)};
   }
   in.skip_past("references");
-  key.parent = in.take_table(table.database);
+  key.parent = take_table(in, table.database);
   key.referenced = take_column_list(in);
   key.on_delete = action_after(in, "on delete");
   key.on_update = action_after(in, "on update");
@@ -46,7 +46,7 @@ void read_foreign_key(Tokens in, const TableName& table, KeyChanges& changes) {
 void read_key_clause(Tokens in, const TableName& table, KeyChanges& changes) {
   if (in.accept_any({"drop foreign key", "drop constraint"})) {
     in.accept("if exists");
-    changes.dropped.push_back(lower_case(in.take()));
+    changes.dropped.push_back(lower_case(in.take().text));
     return;
   }
   const bool renames = in.at({"change"});
@@ -70,7 +70,7 @@ KeyChanges key_changes(Tokens statement, const TableName& table) {
   const bool creates = statement.at({"create"});
   if (!statement.skip_past("table")) return changes;
   statement.accept_any({"if not exists", "if exists"});
-  statement.take_table("");
+  take_table(statement, "");
   if (!statement.accept("nowait") && statement.accept("wait")) statement.take();
   for (const Tokens item : (creates ? statement.take_group() : statement).items())
     creates ? read_foreign_key(item, table, changes) : read_key_clause(item, table, changes);

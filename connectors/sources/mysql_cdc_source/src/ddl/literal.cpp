@@ -38,11 +38,11 @@ Literal take_number(Tokens& in) {
   std::string text = in.accept("-") ? "-" : "";
   in.accept("+");
   if (!at_digit(in) && !in.at({"."})) return {};
-  if (at_digit(in)) text += in.take();
-  if (in.accept(".")) text += '.' + (at_digit(in) ? in.take() : "");
+  if (at_digit(in)) text += in.take().text;
+  if (in.accept(".")) text += '.' + (at_digit(in) ? in.take().text : "");
   if (sql::ascii_lower(text.back()) == 'e' && !text.starts_with("0x") && in.at({"-", "+"})) {
-    text += in.take();
-    text += in.take();
+    text += in.take().text;
+    text += in.take().text;
   }
   if (text.starts_with("0x")) return {LiteralKind::kHex, text.substr(2)};
   if (text.starts_with("0b")) return {LiteralKind::kBits, text.substr(2)};
@@ -57,12 +57,12 @@ Literal take_bare_literal(Tokens& in) {
   if (in.accept("json_array ( )")) return {LiteralKind::kString, "[]"};
   if (in.accept_any({"current_timestamp ( )", "now ( )"}) || (!in.at({"current_timestamp ("}) && in.accept("current_timestamp")))
     return {LiteralKind::kNow};
-  if (in.accept("b")) return {LiteralKind::kBits, in.take()};
-  if (in.accept("x")) return {LiteralKind::kHex, in.take()};
+  if (in.accept("b")) return {LiteralKind::kBits, in.take().text};
+  if (in.accept("x")) return {LiteralKind::kHex, in.take().text};
   const bool has_introducer = in.accept_any({"_utf8mb4", "_utf8mb3", "_utf8", "_latin1", "_ascii", "_binary", "n"});
   if (in.peek().kind != Token::Kind::kString) return has_introducer ? Literal{} : take_number(in);
   std::string text;
-  while (in.peek().kind == Token::Kind::kString) text += in.take();
+  while (in.peek().kind == Token::Kind::kString) text += in.take().text;
   return has_introducer && !is_ascii_text(text) ? Literal{} : Literal{LiteralKind::kString, text};
 }
 

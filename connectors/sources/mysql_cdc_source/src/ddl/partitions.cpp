@@ -45,7 +45,7 @@ std::vector<Partition> parse_partitions(Tokens list) {
   std::vector<Partition> partitions;
   for (Tokens in : list.items()) {
     in.accept("partition");
-    Partition& partition = partitions.emplace_back(Partition{.name = lower_case(in.take())});
+    Partition& partition = partitions.emplace_back(Partition{.name = lower_case(in.take().text)});
     if (in.accept("values less than maxvalue")) {
       partition.values = {"maxvalue"};
     } else if (in.accept_any({"values less than", "values in"})) {
@@ -172,7 +172,7 @@ Partitioning parse_partitioning(Tokens in) {
   } else {
     found.function = enter("year") ? PartitionFunction::kYear : enter("to_days") ? PartitionFunction::kToDays : PartitionFunction::kNone;
   }
-  found.column = expression.take();
+  found.column = expression.take().text;
   if (!expression.empty() || !in.skip_to("( partition")) return {};
   found.partitions = parse_partitions(in.take_group());
   return found;
@@ -191,7 +191,7 @@ PartitionChange parse_partition_change(Tokens in) {
   if (change.kind == kNone) return change;
   in.accept("if exists");
   in.accept_any({"no_write_to_binlog", "local"});
-  for (bool more = !adds; more; more = in.accept(",")) change.names.push_back(lower_case(in.take()));
+  for (bool more = !adds; more; more = in.accept(",")) change.names.push_back(lower_case(in.take().text));
   in.accept("into");
   change.added.is_list = in.has_nested("in");
   change.added.partitions = parse_partitions(in.take_group());

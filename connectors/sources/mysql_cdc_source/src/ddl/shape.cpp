@@ -49,7 +49,7 @@ std::string encode_declared(const DeclaredColumn& column, const Shape& shape) {
 DeclaredColumn decode_declared(std::vector<std::string> texts, const Shape& shape) {
   constexpr std::size_t kFields = 6;
   texts.resize(std::max(texts.size(), kFields));
-  const std::vector<Token> tokens = tokenize(texts[1]);
+  const std::vector<Token> tokens = sql::tokenize(texts[1], sql::Syntax::mysql_statement());
   Tokens type(tokens);
   DeclaredColumn column{take_type(type)};
   column.name = texts[0];

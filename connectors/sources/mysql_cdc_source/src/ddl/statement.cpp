@@ -49,7 +49,7 @@ class AlterParser {
     if (in.at({"primary"}) || in.accept_any({"index", "key", "constraint"})) {
       in.accept("if exists");
       effect_.change.drops_index = true;
-      if (lower_case(in.take()) != "primary") return;
+      if (lower_case(in.take().text) != "primary") return;
       effect_.change.drops_primary_key = true;
       return rewrites("its key changed");
     }
@@ -68,7 +68,7 @@ class AlterParser {
     if (in.at({"rename index", "rename key"})) return;
     if (in.accept("rename")) {
       in.accept_any({"to", "as", "="});
-      others_.push_back({.kind = Effect::Kind::kRename, .table = effect_.table, .new_name = in.take_table(database_)});
+      others_.push_back({.kind = Effect::Kind::kRename, .table = effect_.table, .new_name = take_table(in, database_)});
       return;
     }
     if (!in.accept("alter")) return options(in);
@@ -81,11 +81,11 @@ class AlterParser {
     parse_table_options(in, effect_.change);
     if (in.skip_past("engine")) {
       in.accept("=");
-      if (lower_case(in.take()) != "innodb") obscures("its engine changed");
+      if (lower_case(in.take().text) != "innodb") obscures("its engine changed");
     } else if (!in.empty() && !in.at({"algorithm", "lock", "force", "comment", "auto_increment", "row_format", "key_block_size", "default",
                                       "character set", "charset", "collate", "enable keys", "disable keys", "encryption", "compression",
                                       "tablespace", "stats_persistent", "stats_auto_recalc", "stats_sample_pages"})) {
-      obscures("ALTER TABLE ... " + in.take() + " can change its rows");
+      obscures("ALTER TABLE ... " + in.take().text + " can change its rows");
     }
   }
 
@@ -93,12 +93,12 @@ class AlterParser {
     obscures("a partition was exchanged with a table");
     const auto kind = in.at({"convert table"}) ? Effect::Kind::kDrop : Effect::Kind::kAlter;
     if (in.skip_past("table"))
-      others_.push_back({.kind = kind, .table = in.take_table(database_), .rewrite = effect_.rewrite, .is_opaque = true});
+      others_.push_back({.kind = kind, .table = take_table(in, database_), .rewrite = effect_.rewrite, .is_opaque = true});
   }
 
   // Names are compared without ASCII case only.
   std::string take_name(Tokens& in) {
-    std::string name = in.take();
+    std::string name = in.take().text;
     if (std::ranges::any_of(name, [](char c) { return static_cast<unsigned char>(c) >= 0x80; }))
       obscures("the column " + name + " cannot be traced");
     return name;
@@ -141,7 +141,7 @@ std::vector<Effect> index_effects(Tokens in, std::string_view database, bool dro
   const bool is_unique = in.at({"unique"});
   const bool is_primary = in.accept("index") && lower_case(in.peek().text) == "primary";
   if (!in.skip_past("on")) return {};
-  Effect effect{.table = in.take_table(database),
+  Effect effect{.table = take_table(in, database),
                 .change = {.drops_primary_key = is_primary, .drops_index = drops, .adds_constraint = is_unique},
                 .rewrite = is_primary ? "its key changed" : ""};
   if (is_unique) effect.change.added_indexes = {parse_unique_index(in)};
@@ -151,16 +151,16 @@ std::vector<Effect> index_effects(Tokens in, std::string_view database, bool dro
 // `in` follows the word TRIGGER.
 Effect trigger_effect(Effect::Kind kind, Tokens in, std::string_view database) {
   in.accept_any({"if exists", "if not exists"});
-  const TableName trigger = in.take_table(database);
+  const TableName trigger = take_table(in, database);
   Effect effect{.kind = kind, .is_by_tool = trigger.table.starts_with("pt_osc_"), .trigger = trigger.table};
-  if (in.skip_past("on")) effect.table = in.take_table(trigger.database);
+  if (in.skip_past("on")) effect.table = take_table(in, trigger.database);
   return effect;
 }
 
 void read_definitions(Tokens in, Effect& effect) {
   for (Tokens item : in.take_group().items()) {
     if (parse_constraint(item, effect.change)) continue;
-    const std::string name = item.take();
+    const std::string name = item.take().text;
     add_column_change({.to = name, .definition = parse_column(name, item, effect.sql_mode)}, effect.definitions, effect.change);
   }
   parse_table_options(in.before("partition by"), effect.change);
@@ -170,7 +170,8 @@ void read_definitions(Tokens in, Effect& effect) {
 
 std::vector<Effect> create_effects(Tokens in, std::string_view database, std::uint64_t sql_mode) {
   const bool replaces = in.accept("or replace");
-  if (replaces && in.accept_any({"database", "schema"})) return {{.kind = Effect::Kind::kDropDatabase, .table = {.database = in.take()}}};
+  if (replaces && in.accept_any({"database", "schema"}))
+    return {{.kind = Effect::Kind::kDropDatabase, .table = {.database = in.take().text}}};
   if (in.at({"index", "unique", "fulltext", "spatial", "vector"})) return index_effects(in, database, replaces);
   if (in.at({"definer", "trigger"}) && in.skip_past("trigger")) {
     const Effect created = trigger_effect(Effect::Kind::kCreateTrigger, in, database);
@@ -179,8 +180,8 @@ std::vector<Effect> create_effects(Tokens in, std::string_view database, std::ui
   if (!in.accept("table")) return {};
   const bool may_exist = in.accept("if not exists");
   Effect effect{.kind = Effect::Kind::kCreate,
-                .table = in.take_table(database),
-                .like = in.accept_any({"like", "( like"}) ? in.take_table(database) : TableName{},
+                .table = take_table(in, database),
+                .like = in.accept_any({"like", "( like"}) ? take_table(in, database) : TableName{},
                 .rewrite = in.has_nested("select") || in.has({"table", "values row", "as values"}) ? "it was created with rows" : "",
                 .may_exist = may_exist,
                 .sql_mode = sql_mode};
@@ -194,9 +195,9 @@ std::vector<Effect> drop_effects(Tokens in, std::string_view database) {
   const bool is_database = in.accept_any({"database", "schema"});
   if (!is_database && !in.accept_any({"table", "tables", "sequence", "view"})) return {};
   in.accept("if exists");
-  if (is_database) return {{.kind = Effect::Kind::kDropDatabase, .table = {.database = in.take()}}};
+  if (is_database) return {{.kind = Effect::Kind::kDropDatabase, .table = {.database = in.take().text}}};
   std::vector<Effect> effects;
-  for (Tokens item : in.items()) effects.push_back({.kind = Effect::Kind::kDrop, .table = item.take_table(database)});
+  for (Tokens item : in.items()) effects.push_back({.kind = Effect::Kind::kDrop, .table = take_table(item, database)});
   return effects;
 }
 
@@ -205,9 +206,9 @@ std::vector<Effect> rename_effects(Tokens in, std::string_view database) {
   in.accept("if exists");
   std::vector<Effect> effects;
   for (Tokens item : in.items()) {
-    effects.push_back({.kind = Effect::Kind::kRename, .table = item.take_table(database)});
+    effects.push_back({.kind = Effect::Kind::kRename, .table = take_table(item, database)});
     item.skip_past("to");
-    effects.back().new_name = item.take_table(database);
+    effects.back().new_name = take_table(item, database);
   }
   std::set<TableName> taken;
   for (auto effect = effects.rbegin(); effect != effects.rend(); ++effect) {
@@ -228,7 +229,7 @@ std::vector<Effect> rebuild_effects(Tokens in, std::string_view database) {
   in.take();
   if (!in.accept_any({"table", "tables"})) return {};
   std::vector<Effect> effects;
-  for (Tokens item : in.items()) effects.push_back({.table = item.take_table(database), .rewrite = rewrite});
+  for (Tokens item : in.items()) effects.push_back({.table = take_table(item, database), .rewrite = rewrite});
   return effects;
 }
 
@@ -246,12 +247,12 @@ std::vector<Effect> parse_effects(Tokens in, std::string_view database, std::uin
   if (in.accept("create")) return create_effects(in, database, sql_mode);
   if (in.accept("drop")) return drop_effects(in, database);
   if (in.accept("rename")) return rename_effects(in, database);
-  if (in.accept_any({"truncate table", "truncate"})) return {{.kind = Effect::Kind::kTruncate, .table = in.take_table(database)}};
+  if (in.accept_any({"truncate table", "truncate"})) return {{.kind = Effect::Kind::kTruncate, .table = take_table(in, database)}};
   if (in.accept("alter")) {
     const bool ignores_errors = in.accept_any({"online ignore", "ignore"});
     if (!in.accept_any({"online table", "table"})) return {};
     in.accept("if exists");
-    AlterParser parser(in.take_table(database), database, sql_mode);
+    AlterParser parser(take_table(in, database), database, sql_mode);
     skip_lock_wait(in);
     return parser.parse(in, ignores_errors);
   }
@@ -270,7 +271,7 @@ bool Effect::is_inert() const {
 }
 
 std::vector<Effect> effects_of(std::string_view statement, std::string_view database, std::uint64_t sql_mode) {
-  const std::vector<Token> tokens = tokenize(statement, sql_mode, kStatementTokensMax);
+  const std::vector<Token> tokens = sql::tokenize(statement, sql::Syntax::mysql_statement(sql_mode), kStatementTokensMax);
   const Tokens in(tokens);
   if (tokens.size() == kStatementTokensMax) {
     Effect effect = write_effect(in, database);

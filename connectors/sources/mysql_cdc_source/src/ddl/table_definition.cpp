@@ -8,9 +8,9 @@ UniqueIndex parse_unique_index(Tokens in) {
   in.skip_to("(");
   for (Tokens part : in.take_group().items()) {
     const bool is_expression = part.at({"("});
-    index.columns.push_back(part.take());
+    index.columns.push_back(part.take().text);
     index.is_partial = index.is_partial || is_expression || part.at({"("});
-    while (is_expression && !part.empty()) index.columns.push_back(part.take());
+    while (is_expression && !part.empty()) index.columns.push_back(part.take().text);
   }
   return index;
 }

@@ -36,13 +36,13 @@ bool collect_tables(Tokens in, bool starts_with_table, std::string_view database
     } else if (in.accept(",")) {
       expects_table = in_table_list.back();
     } else if (std::exchange(expects_table, false)) {
-      tables.push_back(in.take_table(database));
+      tables.push_back(take_table(in, database));
     } else if (in.accept(".")) {
       if (in.peek().kind != Token::Kind::kSymbol) in.take();
       if (in.at({"("})) return false;
     } else {
       const Token::Kind kind = in.peek().kind;
-      const std::string word = lower_case(in.take());
+      const std::string word = lower_case(in.take().text);
       if (kind == Token::Kind::kSymbol || !in.at({"("})) continue;
       if (kind != Token::Kind::kWord || kHarmlessCalls.find(' ' + word + ' ') == std::string_view::npos) return false;
     }
@@ -73,7 +73,7 @@ NamedTables named_tables(Tokens in, std::string_view database) {
     in.skip_past("using");
   }
   Tokens rest = in;
-  const TableName target = rest.take_table(database);
+  const TableName target = take_table(rest, database);
   if (!inserts && !rest.empty() && !rest.at({"set", "where", "order", "limit"})) {
     named.is_complete = collect_tables(in, /*starts_with_table=*/true, database, named.written);
     return named;

@@ -33,7 +33,7 @@ bool may_select(Server& server, std::string_view columns, const TableName& table
 // MariaDB shows a default as an expression.
 std::optional<std::string> constant_default(const std::string& text, bool is_mariadb) {
   if (!is_mariadb || parse_number<double>(text) || text.starts_with("b'")) return text;
-  const std::vector<Token> tokens = tokenize(text);
+  const std::vector<Token> tokens = sql::tokenize(text, sql::Syntax::mysql_statement());
   return tokens.size() == 1 && tokens[0].kind == Token::Kind::kString ? std::optional(tokens[0].text) : std::nullopt;
 }
 
@@ -73,7 +73,7 @@ void read_columns(Server& server, const CatalogQueries& queries, bool has_all, D
   bool has_ranges = true;
   for (const auto& row : server.sql().query(queries.columns)) {
     if (!has_all && !may_select(server, quote_name(row.at(0)), table.name)) continue;
-    const std::vector<Token> tokens = tokenize(row.at(1));
+    const std::vector<Token> tokens = sql::tokenize(row.at(1), sql::Syntax::mysql_statement());
     Tokens type(tokens);
     Column& column = table.columns.emplace_back(take_type(type));
     if (column.type == Type::kUnknown && mysql::is_geometry(row[1])) column.type = Type::kGeometry;
