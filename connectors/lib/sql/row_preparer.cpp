@@ -13,18 +13,16 @@
 namespace sluice::sql {
 
 PlanRules plan_rules(const SinkSettings& settings, PlanRules released, bool (*is_reserved)(std::string_view name)) {
-  PlanRules rules = std::move(released);
+  PlanRules rules = settings.plan_rules(std::move(released));
   const bool is_mirror = settings.mode == Mode::kCdc;
   rules.may_add = settings.may_add_column();
-  rules.may_retype = rules.may_retype && settings.create_tables && !is_mirror && !settings.load.has_plan();
-  rules.adds_only_essentials = settings.ignore_unknown_fields;
-  rules.native_types = settings.native_types;
+  rules.may_retype = rules.may_retype && !is_mirror && !settings.load.has_plan();
   for (const std::string& name : settings.key_columns) rules.key.push_back(is_reserved(name) ? unreserved_name(name) : name);
   rules.derives_key = settings.mode != Mode::kInsert || settings.follow_description;
-  if (!settings.infer_types) return rules;
-  rules.guesses = rules.follows_values = true;
   // Only a migration of the source changes a mirror's column, so its first type must hold the later values.
-  rules.inference = is_mirror ? values::Inference{.finds_times = false, .integer = TypeKind::kDecimal} : values::Inference();
+  if (is_mirror && rules.inference.finds_times) rules.inference = {.finds_times = false, .integer = TypeKind::kDecimal};
+  // Nothing widens the column for a later fraction.
+  if (!rules.follows_values) rules.inference.integer = TypeKind::kDecimal;
   return rules;
 }
 

@@ -87,7 +87,7 @@ class RowPreparer {
   RowSource source_;
   std::vector<std::string> key_;  // of the current row; a copy, because adapting the table would invalidate the names
   std::set<std::pair<std::string, std::string>> reloaded_;  // the schemas and tables of this transaction
-  KeylessTables keyless_{context_, database_.setup_error, settings_.infer_types};
+  KeylessTables keyless_{context_, database_.setup_error, settings_.requires_keys()};
 };
 
 }  // namespace sluice::sql

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include <sluice/binding.hpp>
-#include <sluice/change/declared_type.hpp>
 
 #include "connectors/lib/sql/load_settings.hpp"
+#include "connectors/lib/tables/settings.hpp"
 
 namespace sluice::sql {
 
@@ -32,21 +32,13 @@ constexpr auto enum_names(OffsetStorage /*tag*/) {
 }
 
 // The settings of every SQL sink. Each sink binds them itself, because limits and descriptions depend on the database.
-struct SinkSettings {
+struct SinkSettings : tables::TableSettings {
   Mode mode = Mode::kInsert;
   std::string table;
   std::vector<std::string> key_columns;
   std::string payload_column;
   std::string offsets_table;
-  bool ignore_unknown_fields = false;
-  bool apply_truncates = true;
-  bool create_tables = false;
-  bool native_types = false;
-  bool infer_types = false;
-  bool allow_rounding = false;
-  bool allow_approximation = true;
   bool drop_columns = true;
-  bool keep_existing_rows = false;
 
   bool follow_description = false;
   Creation create_scope = Creation::kAll;
@@ -61,14 +53,13 @@ struct SinkSettings {
 
   template <typename C>
   static void bind_description(Binding<C>& b) {
-    b.template optional<bool>("native_types", &C::native_types, false,
-                              "With `create_tables`, prefer native types to text, and keep a value that does not fit beside its column.");
-    b.template optional<bool>("infer_types", &C::infer_types, false, kInferTypesDescription);
-    b.template optional<bool>("allow_rounding", &C::allow_rounding, false,
-                              "Let the server round a value to fit a column that you created, instead of rejecting the row.");
-    b.template optional<bool>("allow_approximation", &C::allow_approximation, true,
-                              "Like `allow_rounding`, but only for a value that does not come from a database, in a column of floats or "
-                              "of PostgreSQL's finest times.");
+    bind_table_key(b, kNativeTypes,
+                   "With `create_tables`, prefer native types to text, and keep a value that does not fit beside its column.");
+    bind_table_key(b, kInferTypes, kInferTypesDescription);
+    bind_table_key(b, kAllowRounding, "Let the server round a value to fit a column that you created, instead of rejecting the row.");
+    bind_table_key(b, kAllowApproximation,
+                   "Like `allow_rounding`, but only for a value that does not come from a database, in a column of floats or "
+                   "of PostgreSQL's finest times.");
     b.template optional<bool>("follow_description", &C::follow_description, false,
                               "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
     b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,
@@ -82,7 +73,6 @@ struct SinkSettings {
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
   [[nodiscard]] bool may_add_column() const { return create_tables && create_scope != Creation::kTables; }
-  [[nodiscard]] bool fits_values() const { return native_types && create_tables; }
   // Sets `table_is_template` and `load`.
   void derive();
   // Makes these the settings with which a session writes the rows of a planned load. `load_target` keeps the configured table.

@@ -81,15 +81,7 @@ bool continues_batch(const Batch& earlier, const Batch& later) {
 
 MirrorWriter::MirrorWriter(const Settings& settings, const Context& context, std::stop_token stop, const Dialect& dialect)
     : target_(settings, context, std::move(stop), dialect),
-      mirror_(target_,
-              {.record_error = "clickhouse.rejected",
-               .apply_truncates = settings.apply_truncates,
-               .create_tables = settings.create_tables,
-               .follow_migrations = settings.follow_migrations,
-               .rename_tables = settings.follow_migrations,
-               .native_types = settings.native_types,
-               .keep_existing_rows = settings.keep_existing_rows},
-              context) {
+      mirror_(target_, settings.mirror_options({.record_error = "clickhouse.rejected"}), context) {
   target_.prepare();
 }
 

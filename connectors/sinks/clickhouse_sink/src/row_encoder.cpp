@@ -108,14 +108,15 @@ bool RowEncoder::add_owners_array(const std::string& name, const Column& column,
 bool RowEncoder::needs_decoding(const std::string& name, const Column& column, JsonValue field) const {
   const TypeKind kind = column.stored.kind;
   if (field.is_null() || is_nested(column.stored) || kind == TypeKind::kBinary || declared_type(schema_, name) != nullptr) return true;
-  if (infers_types(settings_)) return kind != TypeKind::kString;
+  if (settings_.field_inference().finds_times) return kind != TypeKind::kString;
   return kind == TypeKind::kDouble ? may_exceed_double(field) : kind == TypeKind::kDecimal && field.kind() == JsonKind::kNumber;
 }
 
 void RowEncoder::add_field(JsonValue field) {
   const auto found = table_->columns.find(field.key());
   const bool has_column = found != table_->columns.end();
-  if (field.is_null() && (field.key().starts_with(values::kOriginalPrefix) || (!has_column && infers_types(settings_)))) return;
+  if (field.is_null() && (field.key().starts_with(values::kOriginalPrefix) || (!has_column && settings_.field_inference().skips_nulls)))
+    return;
   if (has_column) {
     const auto& [name, column] = *found;
     if (is_sinks_comment(column.comment) && column.stored.kind != TypeKind::kOther) {
@@ -130,9 +131,11 @@ void RowEncoder::add_field(JsonValue field) {
 
 bool RowEncoder::needs_conversion(const SourceRow& row) const {
   if (row.is_renamed) return true;
-  if (table_->is_native ? row.schema != nullptr || infers_types(settings_) : row.schema != nullptr && settings_.native_types) return true;
+  if (table_->is_native ? row.schema != nullptr || settings_.field_inference().finds_times
+                        : row.schema != nullptr && settings_.native_types)
+    return true;
   for (const JsonValue field : row.fields) {
-    if (table_->is_native ? may_exceed_double(field) : field.is_null() && infers_types(settings_)) return true;
+    if (table_->is_native ? may_exceed_double(field) : field.is_null() && settings_.field_inference().skips_nulls) return true;
   }
   const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second) || is_sinks_decimal(entry.second); };
   return table_->is_native && std::ranges::any_of(table_->columns, is_special);

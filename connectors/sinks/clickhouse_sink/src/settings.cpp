@@ -3,10 +3,7 @@
 
 #include <chrono>
 
-#include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/table_target.hpp>
-
-#include "connectors/lib/cdc/existing_rows.hpp"
 
 namespace sluice::clickhouse_sink {
 
@@ -18,36 +15,33 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("id_column", &Settings::id_column, "", {.min = 0, .max = 255},
              "String column that receives the record's position in the log, for deduplication. Your own table must be a ReplacingMergeTree "
              "whose sorting key ends with it.");
-  b.optional("ignore_unknown_fields", &Settings::ignore_unknown_fields, false,
-             "Drop fields that have no column, instead of dead-lettering the record.");
+  bind_table_key(b, kIgnoreUnknownFields, "Drop fields that have no column, instead of dead-lettering the record.");
   b.optional("truncate_decimals", &Settings::truncate_decimals, false,
              "Drop the digits beyond a decimal column's scale, instead of dead-lettering the record.");
   b.optional("truncate_times", &Settings::truncate_times, false, "Accept times that are more precise than their column without a warning.");
-  b.optional("allow_approximation", &Settings::allow_approximation, true,
-             "Let a column that you created round a float, or cut a time with a warning, instead of dead-lettering the record.");
+  bind_table_key(b, kAllowApproximation,
+                 "Let a column that you created round a float, or cut a time with a warning, instead of dead-lettering the record.");
   b.optional("insert_rows", &Settings::insert_rows, 5000, {1, 1'000'000},
              "Insert at once when this many rows are waiting. Keep it at most half of `batching.max_unacked_records`.");
   b.optional("insert_interval", &Settings::insert_interval, std::chrono::seconds(1), {Duration{0}, std::chrono::minutes(1)},
              "Minimum time between consecutive smaller inserts.");
   b.optional("settings", &Settings::settings, {}, {.min = 0, .max = 64}, "ClickHouse settings for each INSERT, such as `insert_quorum`.");
-  b.optional("apply_truncates", &Settings::apply_truncates, true,
-             "In `cdc` mode, let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional("create_tables", &Settings::create_tables, false, "Create missing tables and columns, and widen columns.");
-  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
-  b.optional("follow_migrations", &Settings::follow_migrations, false,
-             "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
-  b.optional(
-      "native_types", &Settings::native_types, false,
+  bind_table_key(b, kApplyTruncates,
+                 "In `cdc` mode, let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
+  bind_table_key(b, kCreateTables, "Create missing tables and columns, and widen columns.");
+  bind_table_key(b, kKeepExistingRows, kKeepExistingRowsDescription);
+  bind_table_key(b, kFollowMigrations, "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
+  bind_table_key(
+      b, kNativeTypes,
       "Give new tables native types, keep the original of a value that does not fit, and accept a longer sorting key. A table created "
       "without this never gets them. It has String for nested values and for decimals without a precision, encoded text for bytes, UUID "
       "for UUIDs, and Decimal(38, 18) for a widened integer. Its key is in column order, and all other columns are Nullable.");
-  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
+  bind_table_key(b, kInferTypes, kInferTypesDescription);
   b.optional("row_views", &Settings::row_views, false,
              "Give the name of a new mirror or keyed table to a view of its current rows, and store them in `_sluice_versions_NAME`. A "
              "table from before edition 3 needs FINAL. To convert it, stop the job, run `RENAME TABLE NAME TO _sluice_versions_NAME`, drop "
              "the topic's view, and start the job. The view appears with the next change.");
-  b.optional("unsigned_integers", &Settings::unsigned_integers, false,
-             "Create `UInt64` instead of `Decimal(20, 0)` for MySQL's `BIGINT UNSIGNED`.");
+  bind_table_key(b, kUnsignedIntegers, "Create `UInt64` instead of `Decimal(20, 0)` for MySQL's `BIGINT UNSIGNED`.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
              "Table for the mirror's state in `cdc` mode. The sink creates it if it is missing.");
   bind_gaps(b);

@@ -12,6 +12,8 @@
 #include <sluice/name_template.hpp>
 #include <sluice/queue/gap_report.hpp>
 
+#include "connectors/lib/tables/settings.hpp"
+
 namespace sluice::clickhouse_sink {
 
 // Server settings that the delivery guarantee needs: a successful INSERT has stored every row.
@@ -33,31 +35,26 @@ constexpr auto enum_names(Mode /*tag*/) {
   return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"cdc", Mode::kCdc}});
 }
 
-struct Settings : BulkSettings, GapSettings {
+struct Settings : BulkSettings, GapSettings, tables::TableSettings {
   std::string database{};
   std::string table{};
   Mode mode = Mode::kInsert;
   std::string id_column{};
-  bool ignore_unknown_fields = false;
   bool truncate_decimals = false;
   bool truncate_times = false;
-  bool allow_approximation = true;
   std::uint32_t insert_rows = 0;
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};
-  bool apply_truncates = true;
-  bool create_tables = false;
-  bool keep_existing_rows = false;
-  bool follow_migrations = false;
-  bool native_types = false;
-  bool infer_types = false;
   bool row_views = false;
-  bool unsigned_integers = false;
   std::string checkpoint_table{};
   Secret token{};
 
   static void bind(Binding<Settings>& b);
   void validate() const;
+  // A payload column has the whole record as text.
+  [[nodiscard]] values::Inference field_inference() const {
+    return text_field.empty() ? inference() : values::Inference{.finds_times = false, .skips_nulls = false};
+  }
   [[nodiscard]] NameTemplate table_template() const { return {"/table", table, {.literal_braces = true}}; }
 };
 

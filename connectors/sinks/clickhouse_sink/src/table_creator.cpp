@@ -31,9 +31,10 @@ std::string_view commented_topic(std::string_view table, std::string_view commen
 
 // Only a table with native types can keep the original of a value that does not fit a time or a decimal.
 values::Inference inference_for(const Settings& settings, bool native) {
-  const bool is_typed = infers_types(settings) && native;
+  const values::Inference wanted = settings.field_inference();
+  const bool is_typed = wanted.finds_times && native;
   return {.finds_times = is_typed,
-          .skips_nulls = infers_types(settings) && !settings.ignore_unknown_fields,  // which would never add the column later
+          .skips_nulls = wanted.skips_nulls && !settings.ignore_unknown_fields,  // which would never add the column later
           .large_integer = is_typed ? TypeKind::kDecimal : TypeKind::kString,
           .fraction = is_typed ? TypeKind::kDecimal : TypeKind::kDouble,
           .nested = TypeKind::kString};

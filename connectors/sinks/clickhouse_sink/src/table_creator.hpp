@@ -15,11 +15,6 @@
 
 namespace sluice::clickhouse_sink {
 
-// True if an undescribed field gets the types of `infer_types`.
-[[nodiscard]] inline bool infers_types(const Settings& settings) {
-  return settings.infer_types && settings.text_field.empty();
-}
-
 // Creates the tables of insert mode, and carries out the column planner's steps. One thread at a time.
 //
 // Its functions throw as Server::change_table does, and RecordError for a field that cannot become a column.

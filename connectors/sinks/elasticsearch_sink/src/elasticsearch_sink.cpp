@@ -55,13 +55,7 @@ void ElasticsearchSink::open() {
     api_.check_target(index);
   });
   if (settings_.mode != Mode::kCdc) return;
-  const mirror::MirrorOptions options{.record_error = "elasticsearch.rejected",
-                                      .apply_truncates = settings_.apply_truncates,
-                                      .follow_migrations = settings_.follow_migrations,
-                                      .rename_tables = settings_.follow_migrations,
-                                      .exclusive_targets = true,
-                                      .native_types = settings_.native_types,
-                                      .keep_existing_rows = settings_.keep_existing_rows};
+  const mirror::MirrorOptions options = settings_.mirror_options({.record_error = "elasticsearch.rejected", .exclusive_targets = true});
   target_.emplace(index_target_.emplace(settings_, context_), stored_field_name, "elasticsearch.rejected");
   mirror_.emplace(*target_, options, context_);
 }

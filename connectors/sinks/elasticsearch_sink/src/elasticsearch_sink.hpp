@@ -82,7 +82,7 @@ class ElasticsearchSink : public Sink {
   cdc::UnsignedColumns unsigned_;
   StateIndex state_{settings_, context_, cluster_};
   documents::RetryOrder order_;
-  upserts::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint, settings_.infer_types};
+  upserts::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint, settings_.requires_keys()};
   documents::AssignedTopics topics_{context_};
   const bool has_plain_names_ = settings_.mode != Mode::kDataStream && settings_.alias() != settings_.index;
   NameTemplate alias_template_{"/index", settings_.alias()};

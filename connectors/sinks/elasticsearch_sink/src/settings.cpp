@@ -3,12 +3,9 @@
 
 #include <algorithm>
 
-#include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
-
-#include "connectors/lib/cdc/existing_rows.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -30,19 +27,20 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional(
       "mapping", &Settings::mapping, Mapping::kDynamic,
       "With `connect_schema`, payloads are JsonConverter's `schema` and `payload`, and an index without a mapping gets the schema's.");
-  b.optional("native_types", &Settings::native_types, false,
-             "Map the fields of a new or empty index by the source's column types. The sink maps nothing if the index's `dynamic` is false "
-             "or strict. A data stream, or an index that already had documents, gets the JSON unchanged. With a `pipeline`, the server "
-             "infers the types. Outside a mirror, a field keeps its type when its source column changes.");
-  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
-  b.optional("unsigned_integers", &Settings::unsigned_integers, false,
-             "With `native_types`, map a new field for MySQL's `BIGINT UNSIGNED` as `unsigned_long` instead of `double`. That needs "
-             "OpenSearch 2.8 or Elasticsearch 7.10.");
+  bind_table_key(
+      b, kNativeTypes,
+      "Map the fields of a new or empty index by the source's column types. The sink maps nothing if the index's `dynamic` is false "
+      "or strict. A data stream, or an index that already had documents, gets the JSON unchanged. With a `pipeline`, the server "
+      "infers the types. Outside a mirror, a field keeps its type when its source column changes.");
+  bind_table_key(b, kInferTypes, kInferTypesDescription);
+  bind_table_key(b, kUnsignedIntegers,
+                 "With `native_types`, map a new field for MySQL's `BIGINT UNSIGNED` as `unsigned_long` instead of `double`. That needs "
+                 "OpenSearch 2.8 or Elasticsearch 7.10.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
-  b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
-  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
-  b.optional("follow_migrations", &Settings::follow_migrations, false,
-             "In `cdc` mode, rename and drop fields, and rename or replace indexes, when the source changes a table.");
+  bind_table_key(b, kApplyTruncates, "In `cdc` mode, truncate events and snapshots remove documents.");
+  bind_table_key(b, kKeepExistingRows, kKeepExistingRowsDescription);
+  bind_table_key(b, kFollowMigrations,
+                 "In `cdc` mode, rename and drop fields, and rename or replace indexes, when the source changes a table.");
   b.optional("checkpoint_index", &Settings::checkpoint_index, "sluice_checkpoints", {.min = 1, .max = 255},
              "Index for the sink's state, such as a mirror's progress. Its name also begins those of the indexes that collect reloads.");
   bind_gaps(b);

@@ -11,6 +11,7 @@
 #include <sluice/queue/gap_report.hpp>
 
 #include "connectors/lib/aws/settings.hpp"
+#include "connectors/lib/tables/settings.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -41,7 +42,7 @@ constexpr auto enum_names(Mapping /*tag*/) {
   return std::to_array<EnumName<Mapping>>({{"dynamic", Mapping::kDynamic}, {"connect_schema", Mapping::kConnectSchema}});
 }
 
-struct Settings : BulkSettings, GapSettings {
+struct Settings : BulkSettings, GapSettings, tables::TableSettings {
   std::vector<std::string> failover_urls{};
   std::string index{};
   Mode mode = Mode::kInsert;
@@ -50,19 +51,17 @@ struct Settings : BulkSettings, GapSettings {
   KeyFormat key_format = KeyFormat::kText;
   OnTombstone on_tombstone = OnTombstone::kAuto;
   Mapping mapping = Mapping::kDynamic;
-  bool native_types = false;
-  bool infer_types = false;
-  bool unsigned_integers = false;
   std::string pipeline{};
-  bool apply_truncates = false;
-  bool keep_existing_rows = false;
-  bool follow_migrations = false;
   std::string checkpoint_index{};
   Secret api_key{};
   Secret token{};
   bool sigv4 = false;
   aws::Settings aws{};
 
+  Settings() {
+    create_tables = true;
+    apply_truncates = false;
+  }
   static void bind(Binding<Settings>& b);
   void validate() const;
   // The template of an index's alias: `index` with {topic} in place of {plain_name}.

@@ -25,13 +25,8 @@ void MongodbSink::open() {
   check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
   if (settings_.mode != Mode::kCdc) return;
   client_.reset();  // the target has its own
-  const mirror::MirrorOptions options{.record_error = "mongodb.record",
-                                      .apply_truncates = settings_.apply_truncates,
-                                      .follow_migrations = settings_.follow_migrations,
-                                      .rename_tables = settings_.follow_migrations,
-                                      .merges_untracked = settings_.collection_template().is_constant(),
-                                      .native_types = settings_.native_types,
-                                      .keep_existing_rows = settings_.keep_existing_rows};
+  const mirror::MirrorOptions options =
+      settings_.mirror_options({.record_error = "mongodb.record", .merges_untracked = settings_.collection_template().is_constant()});
   mirror_.emplace(target_, options, context_);
 }
 

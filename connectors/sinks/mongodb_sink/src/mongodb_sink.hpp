@@ -59,7 +59,7 @@ class MongodbSink final : public Sink {
   DescribedRows rows_{context_};
   bool after_rejection_ = false;
   std::optional<Client> client_;
-  upserts::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint, settings_.infer_types};
+  upserts::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint, settings_.requires_keys()};
   documents::RetryOrder order_{context_,
                                retry_store(client_, settings_),
                                {.unordered = "mongodb.retry_order", .record = "mongodb.record", .server = "mongodb.server"}};

@@ -3,12 +3,10 @@
 
 #include <chrono>
 
-#include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/utf8.hpp>
 
 #include "client.hpp"
-#include "connectors/lib/cdc/existing_rows.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -61,15 +59,13 @@ void Settings::bind(Binding<Settings>& b) {
              "A path such as `items.at` also reaches into arrays, but not into a source database's JSON column. Text without a zone is "
              "in UTC, and digits below a millisecond are dropped. Without `native_types`, `sluice mirror verify` then reports a row "
              "as different.");
-  b.optional("native_types", &Settings::native_types, false,
-             "Choose BSON types by the source's column types, in collections that are new or empty.");
+  bind_table_key(b, kNativeTypes, "Choose BSON types by the source's column types, in collections that are new or empty.");
   b.optional("native_ids", &Settings::native_ids, false,
              "With `native_types`, a key that is a UUID, a decimal, a date or binary data has that type in the `_id` of a new collection.");
-  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
-  b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
-  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
-  b.optional("follow_migrations", &Settings::follow_migrations, false,
-             "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
+  bind_table_key(b, kInferTypes, kInferTypesDescription);
+  bind_table_key(b, kApplyTruncates, "In `cdc` mode, truncate events and snapshots remove documents.");
+  bind_table_key(b, kKeepExistingRows, kKeepExistingRowsDescription);
+  bind_table_key(b, kFollowMigrations, "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
              "Collection for the sink's state, such as a mirror's progress and each collection's types.");
   bind_gaps(b);

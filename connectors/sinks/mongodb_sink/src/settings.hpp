@@ -12,6 +12,7 @@
 #include <sluice/retry_call.hpp>
 
 #include "connectors/lib/mongodb/connection.hpp"
+#include "connectors/lib/tables/settings.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -55,7 +56,7 @@ struct BsonSettings {
   bool operator==(const BsonSettings&) const = default;
 };
 
-struct Settings : GapSettings {
+struct Settings : GapSettings, tables::TableSettings {
   Secret uri;
   std::string database;
   std::string collection;
@@ -66,17 +67,13 @@ struct Settings : GapSettings {
   std::string payload_field;
   std::vector<std::string> date_fields;
   Duration timeout{};
-  bool native_types = false;
   bool native_ids = false;
-  bool infer_types = false;
-  bool apply_truncates = true;
-  bool keep_existing_rows = false;
-  bool follow_migrations = false;
   std::string checkpoint_collection;
   BsonSettings bson;
   mongodb::Tls tls;
   RetryKeys connect;
 
+  Settings() { create_tables = true; }
   static void bind(Binding<Settings>& b);
   void validate() const;
   [[nodiscard]] NameTemplate collection_template() const { return {"/collection", collection, {.literal_braces = true}}; }

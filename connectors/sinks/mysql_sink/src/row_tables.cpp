@@ -73,13 +73,10 @@ RowTables::RowTables(Connection& sql, const Settings& settings, ChangeWriter& wr
     : sql_(sql),
       settings_(settings),
       writer_(writer),
-      planner_(sql::plan_rules(settings,
-                               {.ignores_case = true,
-                                .guesses = settings.mode != Mode::kCdc,
-                                .inference = {.finds_times = false, .skips_nulls = false},
-                                .open_digits = kDecimalDigitsMax,
-                                .open_scale = kDecimalScaleMax},
-                               sql::is_innodb_column)) {}
+      planner_(sql::plan_rules(
+          settings,
+          {.ignores_case = true, .guesses = settings.mode != Mode::kCdc, .open_digits = kDecimalDigitsMax, .open_scale = kDecimalScaleMax},
+          sql::is_innodb_column)) {}
 
 bool RowTables::is_possible_name(std::string_view name) {
   constexpr std::ptrdiff_t kCharactersMax = 64;

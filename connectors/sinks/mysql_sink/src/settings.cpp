@@ -3,8 +3,6 @@
 
 #include <sluice/name_template.hpp>
 
-#include "connectors/lib/cdc/existing_rows.hpp"
-
 namespace sluice::mysql_sink {
 
 void Settings::bind(Binding<Settings>& b) {
@@ -19,14 +17,12 @@ void Settings::bind(Binding<Settings>& b) {
                                        "Columns of the unique index to upsert by. Defaults to the primary key.");
   b.optional<std::string>("payload_column", &Settings::payload_column, "",
                           "Store the whole payload in this column instead of mapping fields to columns.");
-  b.optional<bool>("create_tables", &Settings::create_tables, false,
-                   "Create missing tables and columns. In `cdc` mode, also follow the source's schema changes.");
+  bind_table_key(b, kCreateTables, "Create missing tables and columns. In `cdc` mode, also follow the source's schema changes.");
   bind_description(b);
   b.optional<bool>("drop_columns", &Settings::drop_columns, true, "With `create_tables`, drop a column that the source has dropped.");
-  b.optional<bool>("ignore_unknown_fields", &Settings::ignore_unknown_fields, false, "Drop fields that have no column.");
-  b.optional<bool>("apply_truncates", &Settings::apply_truncates, true,
-                   "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional<bool>("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
+  bind_table_key(b, kIgnoreUnknownFields, "Drop fields that have no column.");
+  bind_table_key(b, kApplyTruncates, "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
+  bind_table_key(b, kKeepExistingRows, kKeepExistingRowsDescription);
   b.optional<std::string>("offsets_table", &Settings::offsets_table, "sluice_offsets", {.min = 1, .max = 64},
                           "Table that stores the sink's offsets. Created if missing.");
   bind_transport(b);

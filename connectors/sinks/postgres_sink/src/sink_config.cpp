@@ -3,8 +3,6 @@
 
 #include <sluice/name_template.hpp>
 
-#include "connectors/lib/cdc/existing_rows.hpp"
-
 namespace sluice::postgres {
 
 void SinkConfig::bind(Binding<SinkConfig>& b) {
@@ -22,8 +20,7 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
       "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
   b.optional<std::string>("payload_column", &SinkConfig::payload_column, "",
                           "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
-  b.optional<bool>("create_tables", &SinkConfig::create_tables, false,
-                   "Create missing schemas, tables and columns. In `cdc` mode, also follow the source's schema changes.");
+  bind_table_key(b, kCreateTables, "Create missing schemas, tables and columns. In `cdc` mode, also follow the source's schema changes.");
   bind_description(b);
   b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
@@ -39,10 +36,9 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional(
       "check_foreign_keys", &SinkConfig::check_foreign_keys, true,
       "In `cdc` mode, warn about a foreign key that the sink cannot suspend, and validate the restored ones when a one-off job ends.");
-  b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
-  b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
-                   "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional<bool>("keep_existing_rows", &SinkConfig::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
+  bind_table_key(b, kIgnoreUnknownFields, "Drop fields that have no column.");
+  bind_table_key(b, kApplyTruncates, "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
+  bind_table_key(b, kKeepExistingRows, kKeepExistingRowsDescription);
   b.optional<std::string>("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
                           "Table on the search path that stores the sink's offsets. Created if missing.");
 }

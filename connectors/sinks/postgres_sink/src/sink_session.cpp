@@ -196,9 +196,9 @@ std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& row
   change.schema = config_.schema;
   if (!preparer_.prepare(first, change)) return 1;
   const bool is_undescribed = preparer_.source().declared == nullptr && change.source_columns.empty();
-  const BlockWriter::Options options{
-      .change = {.optimistic = true, .source = preparer_.source()},
-      .widens_for_values = is_undescribed && planner_.rules().may_retype && (planner_.rules().follows_values || !config_.native_types)};
+  const BlockWriter::Options options{.change = {.optimistic = true, .source = preparer_.source()},
+                                     .widens_for_values = is_undescribed && planner_.rules().may_retype &&
+                                                          (planner_.rules().follows_values || !planner_.rules().native_types)};
   return BlockWriter(writer_, config_, options).write(change, rows) ? rows.count : 1;
 }
 

@@ -80,11 +80,7 @@ void check_fields(const std::vector<Field>& fields) {
 
 sql::PlanRules plan_rules(const SinkConfig& config) {
   // Kafka Connect's JDBC sinks change no column's type.
-  return sql::plan_rules(config,
-                         {.may_retype = !config.follow_description,
-                          .inference = {.finds_times = false, .skips_nulls = false, .integer = TypeKind::kDecimal},
-                          .follows_values = false,
-                          .copies_source_table = true},
+  return sql::plan_rules(config, {.may_retype = !config.follow_description, .follows_values = false, .copies_source_table = true},
                          sql::is_system_column);
 }
 
@@ -264,7 +260,8 @@ std::string TargetTable::define(sql::PlannedColumn planned, const RowChange& cha
   const bool has_database_text =
       source.declared != nullptr ? source.declared->has_database_text : is_mirror || !change.source_columns.empty();
   // Before edition 3, the column of a field that a description omits gets no comment, so the sink does not widen it.
-  const bool is_omitted = source.declared != nullptr && !config_.infer_types && declared_type(source.declared, wanted.name) == nullptr;
+  const bool is_omitted =
+      source.declared != nullptr && !plan_rules(config_).follows_values && declared_type(source.declared, wanted.name) == nullptr;
   const std::string type = planned.source ? source_type(*planned.source) : choose_type(wanted, has_database_text || is_omitted);
   return fmt::format("{} {}", checked_name(wanted.name), with_options(wanted.name, type, {source.column_options, source.declared}));
 }

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/compare/arguments.hpp>
+#include <sluice/mirror/codes.hpp>
+#include <sluice/mirror/mirror.hpp>
+#include <sluice/mirror/verify.hpp>
+#include <sluice/plugin.hpp>
 
 #include "connectors/lib/sql/load_target.hpp"
 #include "connectors/lib/sql/upsert_codes.hpp"
@@ -29,13 +33,7 @@ class SqliteSink final : public Sink {
       rows_.emplace(*target_, config_, context_);
       return;
     }
-    mirror_.emplace(*target_,
-                    mirror::MirrorOptions{.create_tables = config_.create_tables,
-                                          .follow_migrations = config_.follow_migrations,
-                                          .rename_tables = config_.follow_migrations,
-                                          .native_types = true,
-                                          .keep_existing_rows = config_.keep_existing_rows},
-                    context_);
+    mirror_.emplace(*target_, config_.mirror_options({}), context_);
   }
 
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override {

@@ -49,12 +49,9 @@ std::string usual_spelling(std::string_view given, TypeKind kind) {
 
 // A column without a type stores each value as it comes. REAL divides as decimals do, which NUMERIC does not.
 sql::PlanRules plan_rules(const WriteRules& rules) {
-  return {.may_add = rules.alters,
-          .may_retype = false,
-          .ignores_case = true,
-          .key = rules.key,
-          .guesses = rules.infers_types,
-          .inference = {.finds_times = rules.infers_types, .fraction = TypeKind::kDouble}};
+  sql::PlanRules plan = rules.settings.plan_rules({.may_retype = false, .ignores_case = true, .key = rules.key, .guesses = false});
+  plan.inference.fraction = TypeKind::kDouble;
+  return plan;
 }
 
 }  // namespace
@@ -135,7 +132,7 @@ void RowWriter::write(const Record& first, const BlockRows& rows) {
   describe(first);
   change_.values.clear();
   for (const std::string& name : rows.block.shape().columns) change_.values.push_back({.name = name});
-  if (rules_.infers_types) {
+  if (planner_.rules().guesses) {
     const JsonValue row = document_.parse(first.payload_or_empty());
     for (sql::Field& field : change_.values) field.value = row[field.name];
   }
@@ -203,7 +200,7 @@ const sql::Column* RowWriter::column(std::string_view name) const {
 
 void RowWriter::define() {
   const bool exists = table_.exists();
-  if (!exists && !rules_.alters)
+  if (!exists && !planner_.rules().may_add)
     throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it, or set `create_tables = true`."});
   for (const sql::PlannedColumn& planned : planner_.plan(change_, &description_, exists ? this : nullptr).columns) {
     if (sql::has_character(planned.wanted.name, '\0')) reject_row("a column's name cannot have a NUL character");
@@ -213,7 +210,7 @@ void RowWriter::define() {
   for (const sql::Field& field : change_.values) {
     if (table_.find(field.name) != nullptr) continue;
     reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field.name)),
-               rules_.alters ? "Add the column." : "Add the column, or set `create_tables = true`.");
+               planner_.rules().may_add ? "Add the column." : "Add the column, or set `create_tables = true`.");
   }
   if (exists) return;
   if (change_.values.empty()) reject_row("the first row of a table has no fields");
@@ -226,7 +223,7 @@ void RowWriter::prepare() {
   slots_.clear();
   if (rules_.upserts && rules_.key.empty()) {
     const TableSchema* const declared = description_.columns.empty() ? nullptr : &description_;
-    sql::KeylessTables(context_, kError, rules_.infers_types).admit(declared, rules_.shown);
+    sql::KeylessTables(context_, kError, rules_.settings.requires_keys()).admit(declared, rules_.shown);
   }
   std::vector<std::string> fields;
   for (const sql::Field& field : change_.values) {
@@ -241,7 +238,7 @@ void RowWriter::prepare() {
   for (const std::string& field : fields) {
     const Type source = described_type(field);
     const bool is_new = has_name(rules_.new_columns, field);
-    const bool is_ours = is_new || (table_.is_ours && !rules_.has_users_types && rules_.alters);
+    const bool is_ours = is_new || (table_.is_ours && !rules_.has_users_types && planner_.rules().may_add);
     slots_.push_back(
         {.field = field,
          .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_.has_database_text), source),

@@ -6,6 +6,7 @@
 #include <sluice/values/misfit_report.hpp>
 
 #include "connectors/lib/sql/table_planner.hpp"
+#include "connectors/lib/tables/settings.hpp"
 #include "tables.hpp"
 
 namespace sluice::sqlite {
@@ -14,9 +15,9 @@ struct WriteRules {
   std::string table = {};
   std::string shown = {};  // in messages; it differs for a staging table
   bool upserts = false;
-  std::vector<std::string> key = {};          // if empty, that of the table or of the description
-  bool alters = true;                         // creates the table, and adds and widens columns
-  bool infers_types = false;                  // otherwise the column of an undescribed field has no type
+  std::vector<std::string> key = {};  // if empty, that of the table or of the description
+  // A load infers no types.
+  tables::TableSettings settings = {.create_tables = true, .native_types = true};
   bool is_load = false;                       // rejects a value of another type, instead of keeping its original
   bool has_users_types = false;               // a staging table with the types of a table that Sluice has not created
   std::vector<std::string> new_columns = {};  // whose types this load has chosen

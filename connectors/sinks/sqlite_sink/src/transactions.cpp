@@ -39,7 +39,7 @@ void Transactions::assign(std::span<const Assignment> parts, std::span<std::uint
   }
   if (!settings_.load.is_set || load_rules_) return;
   load_rules_ = load_.start();
-  load_rules_->alters = settings_.create_tables;
+  load_rules_->settings.create_tables = settings_.create_tables;
 }
 
 RowWriter& Transactions::writer_for(const Batch& batch, const Record& record) {
@@ -48,12 +48,8 @@ RowWriter& Transactions::writer_for(const Batch& batch, const Record& record) {
     if (!has_template) return writers_.try_emplace("", target_, context_, misfits_, *load_rules_).first->second;
   }
   const std::string table = target_.table_of(batch, record);
-  const WriteRules rules{.table = table,
-                         .shown = table,
-                         .upserts = settings_.mode == sql::Mode::kUpsert,
-                         .key = settings_.key_columns,
-                         .alters = settings_.create_tables,
-                         .infers_types = settings_.infer_types};
+  const WriteRules rules{
+      .table = table, .shown = table, .upserts = settings_.mode == sql::Mode::kUpsert, .key = settings_.key_columns, .settings = settings_};
   return writers_.try_emplace(sql::lower_case(table), target_, context_, misfits_, rules).first->second;
 }
 
