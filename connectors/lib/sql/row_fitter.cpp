@@ -7,7 +7,6 @@
 
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/calendar.hpp>
-#include <sluice/values/inference.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/spelling.hpp>
@@ -16,6 +15,7 @@
 
 #include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/usual_values.hpp"
 #include "connectors/lib/sql/value_check.hpp"
 
 namespace sluice::sql {
@@ -57,15 +57,6 @@ bool loses_spelling(JsonValue value, TypeKind kind) {
 bool loses_described_text(const Field& field, TypeKind kind, const TableSchema* described) {
   const TableColumn* const column = described != nullptr && values::loses_text(field.value, kind) ? described->find(field.name) : nullptr;
   return column != nullptr && column->type.kind == TypeKind::kString;
-}
-
-// A shortcut for the commonest values of JSON. They need no decoding, because PostgreSQL stores their text exactly.
-bool postgres_reads_exactly(JsonValue value, const values::Storage& storage) {
-  constexpr std::size_t kPlainNumberBytesMax = 100;
-  const std::string_view text = value.text();
-  if (values::is_time_kind(storage.kind)) return values::kind_of_time(text, storage.scale) == storage.kind;
-  return storage.kind == TypeKind::kDecimal && storage.precision == 0 && value.kind() == JsonKind::kNumber &&
-         text.size() <= kPlainNumberBytesMax && std::ranges::none_of(text, [](char c) { return c == 'e' || c == 'E'; });
 }
 
 bool has_notation(const Type& type) {
@@ -123,7 +114,8 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, const TableSchema
     for (Field& field : *fields) {
       const Column* const column = field.column;
       if (column == nullptr || !column->chosen || !settings_.fits_values()) continue;
-      if (is_plain_json && !column->is_key && postgres_reads_exactly(field.value, column->storage)) continue;
+      const std::string_view text = field.value.text();
+      if (is_plain_json && !column->is_key && fits_unchanged(text, measure_usual_number(text), column->storage)) continue;
       if (column->is_key && column->storage.kind == TypeKind::kBinary && !field.value.exists() && !field.is_payload && !has_database_text) {
         // A record key that is not a JSON object has the same text as the field.
         if (values::decode_scalar(field.bytes, column->storage, value_) != Fit::kExact) throw values::key_misfit(table_, column->name);
