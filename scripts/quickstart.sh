@@ -82,7 +82,7 @@ config=$job/lines.toml
 mkdir -p "$job"
 python3 scripts/lib/snapshot.py "$input" "$job/input.log"
 cat >"$config" <<'TOML'
-edition = 3
+edition = 4
 
 [source]
 plugin = "file_source"

@@ -26,7 +26,7 @@ await() {
 payloads() { on "$1" consume demo/records | grep -o '"payload":"[^"]*"'; }
 has_records() { [ "$(payloads "$1" | wc -l)" -ge "$2" ]; }
 is_drained() { on "$1" connector status drain --json | grep "\"delivered\": *$records\b"; }
-connector() { printf 'key = "%s"\ntype = "%s"\nplugin = "%s"\nedition = 3\n[[streams]]\nstream = "demo"\ntopic = "records"\n' "$@"; }
+connector() { printf 'key = "%s"\ntype = "%s"\nplugin = "%s"\nedition = 4\n[[streams]]\nstream = "demo"\ntopic = "records"\n' "$@"; }
 
 mkdir connectors.d n1 n2 n3 reference
 connector drain sink null_sink >connectors.d/drain.toml

@@ -12,7 +12,7 @@ from tests.support.waiting import wait_for
 CORE_PERCENT_MAX = 2
 MEMORY_MIB_MAX = 100
 SETTLE_SECONDS = 15
-JOB = """edition = 3
+JOB = """edition = 4
 daemon.http.address = "127.0.0.1:0"
 source = {{ plugin = "file_source", paths = ["{name}.log"] }}
 sink = {{ plugin = "file_sink", path = "{name}.out" }}

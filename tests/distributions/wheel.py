@@ -47,7 +47,7 @@ class Wheel(InstallationTest):
         self.assertRegex(self.shell(f"{PROGRAM} doctor --config lake.toml || true"), "(?i)connection refused")
 
     def test_the_delta_sink_writes_with_its_extra(self):
-        self.system.write("/home/user/delta.toml", 'edition = 3\n[source]\nplugin = "file_source"\npaths = ["delta.csv"]\n'
+        self.system.write("/home/user/delta.toml", 'edition = 4\n[source]\nplugin = "file_source"\npaths = ["delta.csv"]\n'
                           '[sink]\nplugin = "delta_sink"\ndirectory = "tables"\n')
         self.shell(f"printf 'id\\n1\\n' >delta.csv; timeout 120 {PROGRAM} run delta.toml --until-drained --strict; ls tables/delta/*.parquet")
 

@@ -126,7 +126,7 @@ class Manual(unittest.TestCase):
             with self.subTest(readme.parent.name):
                 example = page(readme.with_name("config.example.toml")).split("\n", 1)[1].lstrip()
                 job = tomllib.loads(example)
-                self.assertEqual((job["edition"], job[readme.parent.name.rpartition("_")[2]]["plugin"]), (3, readme.parent.name))
+                self.assertEqual((job["edition"], job[readme.parent.name.rpartition("_")[2]]["plugin"]), (4, readme.parent.name))
                 self.assertIn(f"```toml\n{example}```", page(readme).split("\n## ")[0])
                 # The default build leaves out the connectors that need more packages.
                 if (BUILD / "plugins" / f"{readme.parent.name}.so").exists():

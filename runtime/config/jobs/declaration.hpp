@@ -16,7 +16,7 @@
 
 namespace sluice::config {
 
-inline constexpr std::int64_t kNewestEdition = 3;
+inline constexpr std::int64_t kNewestEdition = 4;
 // Of a job file without the key `edition`.
 inline constexpr std::int64_t kUnnamedJobEdition = 2;
 

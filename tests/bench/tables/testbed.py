@@ -35,7 +35,7 @@ class Testbed(contextlib.ExitStack):
         self.rows: int = options.rows
         self.directory = self.enter_context(scratch())
         self.build = self.as_build(options.build)
-        self.edition = "edition = 3\n"  # the first line of a job file
+        self.edition = "edition = 4\n"  # the first line of a job file
         self.digests: dict[str, object] = {}
         self.proxy = self.enter_context(FaultyProxy(chunk_bytes=1 << 18))
 

@@ -110,7 +110,7 @@ class Standalone(BrowserTest):
         page.click("Create connector")
         page.find("h1", "orders")
         self.assertEqual(self.node.get("definitions/orders")["definition"]["plugin_config"], {"rate": 3, "seed": BEYOND_DOUBLE})
-        self.assertEqual(self.node.get("definitions/orders")["definition"]["edition"], 3)
+        self.assertEqual(self.node.get("definitions/orders")["definition"]["edition"], 4)
 
         self.start_form("http_sink", "billing", "shop/orders")
         page.fill("plugin_config.url", url)

@@ -108,7 +108,7 @@ class NewJob(unittest.TestCase):
         self.assertEqual((daemon.get("definitions")["definitions"], daemon.get("topics")["topics"]), ([], []))
 
         (shown,) = page.texts("#job-file pre")
-        self.assertIn("edition = 3", shown)
+        self.assertIn("edition = 4", shown)
         page.click("Start job")
         page.see("2 of 2 connectors running")
         server.sql("shop", "UPDATE orders SET total = 5 WHERE id = 0")

@@ -94,7 +94,7 @@ class Init(unittest.TestCase):
         for directory, options in ("pair", []), ("job", ["--job", "orders"]):
             files = json.loads(self.init("file", "stdout", "--dir", directory, "--json", *options))["files"]
             editions = {tomllib.loads((self.root / name).read_text()).get("edition") for name in files if not name.endswith("sluice.toml")}
-            self.assertEqual(editions, {3})
+            self.assertEqual(editions, {4})
 
     def test_the_examples_of_the_help_write_one_job_file(self):
         for words in ["--help"], ["init", "--help"]:
@@ -102,7 +102,7 @@ class Init(unittest.TestCase):
             result = json.loads(self.sluice("init", name, *options, "--json"))
             self.assertEqual((result["files"], result["findings"]), ([f"{name}.toml"], []))
             job = tomllib.loads((self.root / f"{name}.toml").read_text())
-            self.assertEqual((job["edition"], job["source"]["plugin"]), (3, "file_source"))
+            self.assertEqual((job["edition"], job["source"]["plugin"]), (4, "file_source"))
 
     def test_a_job_file_names_each_server_with_a_url(self):
         for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats":
@@ -114,7 +114,7 @@ class Init(unittest.TestCase):
         self.assertIn("connection", tomllib.loads((self.root / "released.toml").read_text())["sink"])
 
     def test_the_edition_chooses_the_names_of_tables(self):
-        for edition, table in ("1", "{topic}"), ("2", "{plain_name}"), ("3", "{plain_name}"):
+        for edition, table in ("1", "{topic}"), ("2", "{plain_name}"), ("3", "{plain_name}"), ("4", "{plain_name}"):
             result = json.loads(self.init("postgres_cdc", "clickhouse", "--edition", edition, "--dir", edition, "--json"))
             self.assertEqual(tomllib.loads((self.root / result["files"][-1]).read_text())["plugin_config"]["table"], table)
 

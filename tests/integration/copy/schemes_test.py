@@ -68,11 +68,11 @@ class Schemes(CopyCase):
         saved = self.copy("orders.csv", "ledger://127.0.0.1/shop", "--destination-option", f"pin={PIN}", "--save", "job")
         self.assertEqual(saved["variables"], ["SLUICE_DESTINATION_PIN"])
         self.assert_no_pin_in("job")
-        self.assertIn("edition = 3", (self.root / saved["files"][-1]).read_text())
+        self.assertIn("edition = 4", (self.root / saved["files"][-1]).read_text())
         subprocess.run([PROGRAM, "run", "--until-drained", "--strict"], cwd=self.root / "job", check=True, timeout=240, capture_output=True,
                        env=self.env | {"SLUICE_DESTINATION_PIN": PIN, "SLUICE__HTTP__TCP": "false"})
         self.assertEqual(self.rows(), ROWS)
-        self.assertIn("edition = 3", "".join((self.root / name).read_text() for name in self.copy("orders.csv", SHOP, "--save", "sql")["files"]))
+        self.assertIn("edition = 4", "".join((self.root / name).read_text() for name in self.copy("orders.csv", SHOP, "--save", "sql")["files"]))
 
     def test_bad_urls_are_refused(self):
         for url, text in {"nothing://ann:sesame@127.0.0.1": "ledger://, ", URL + "?tls=1": "takes no query", URL + "?token=sesame": "is a secret",

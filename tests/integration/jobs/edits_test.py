@@ -94,7 +94,7 @@ class ByItself(unittest.TestCase):
         return done.stderr
 
     def test_a_missing_edition_is_logged_at_the_first_start_only(self):
-        self.assertEqual(self.first_log.count("first.toml names no edition, so it has the defaults of edition 2; write `edition = 3`"), 1)
+        self.assertEqual(self.first_log.count("first.toml names no edition, so it has the defaults of edition 2; write `edition = 4`"), 1)
         self.assertNotIn("edition", self.run_job("first.toml", LINES))
         self.assertNotIn("edition", self.run_job("first.toml", LINES.replace("[daemon]", '[sinks.other]\nplugin = "null_sink"\n[daemon]')))
         self.assertNotIn("edition", self.run_job("second.toml", 'edition = 2\nname = "second"\n' + LINES.replace("out.txt", "two.txt")))

@@ -92,7 +92,7 @@ class Syntax(unittest.TestCase):
         self.assertEqual([end["edition"] for end in self.expand(job) + self.expand("edition = 3\n" + job)], [2, 2, 3, 3])
 
     def test_an_older_edition_is_told_what_it_lacks(self):
-        self.assertRegex(self.check("edition = 1\n" + CAPTURE + POSTGRES, "--expand"), "edition = 3 would add .*create_tables = true")
+        self.assertRegex(self.check("edition = 1\n" + CAPTURE + POSTGRES, "--expand"), "edition = 4 would add .*create_tables = true")
 
     def test_mistakes_are_named_with_their_line(self):
         for text, message in (
@@ -105,7 +105,7 @@ class Syntax(unittest.TestCase):
             (CAPTURE + "[sink]\nplugin = 'influxdb_sink'", "accepts only JSON objects"),
             (CAPTURE + FILE.replace("archive", "source"), ":4:.*a name of its own"),
             (CAPTURE + "streams = []\n" + CLICKHOUSE, ":4:.*remove `streams`"),
-            ("edition = 4\n" + CAPTURE + CLICKHOUSE, ":1:.*from 1 to 3"),
+            ("edition = 5\n" + CAPTURE + CLICKHOUSE, ":1:.*from 1 to 4"),
             ("name = '../x'\n" + CAPTURE + CLICKHOUSE, ":1:.*needs a `name`"),
             ("data_dir = 'x'\n" + CAPTURE + CLICKHOUSE, r":1:.*\[daemon\]"),
             (CAPTURE + "".join(FILE.replace("archive", f"a{n}") for n in range(640)), "at most 64"),

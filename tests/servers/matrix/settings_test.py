@@ -91,7 +91,7 @@ class EveryPair(Case):
         folder.mkdir()
         bare = folder / "data.toml"
         # `init` names the format of its example file, records.ndjson.
-        bare.write_text("edition = 3\n" + bare_end(source) + (bare_end(sink, format="ndjson") if sink == "file_sink" else bare_end(sink)))
+        bare.write_text("edition = 4\n" + bare_end(source) + (bare_end(sink, format="ndjson") if sink == "file_sink" else bare_end(sink)))
         job = sluice(*init, "--dir", folder / "job", "--job", "data")
         if job.returncode != 0:
             for refused in job, sluice(*init, "--dir", folder / "files"), sluice("check", bare):

@@ -2,7 +2,7 @@
 // Writes TOML values. Numbers stay text, so that they are never rounded.
 
 /** The line that gives a new job or connector the newest defaults. */
-export const EDITION_LINE = 'edition = 3';
+export const EDITION_LINE = 'edition = 4';
 
 /** @param {string} text */
 export const tomlString = (text) => JSON.stringify(text.toWellFormed()).replaceAll('\x7f', '\\u007f');
