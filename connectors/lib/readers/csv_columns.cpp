@@ -7,6 +7,7 @@
 #include <bit>
 #include <utility>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/plan/planned_values.hpp"
@@ -15,6 +16,9 @@ namespace sluice::readers {
 namespace {
 
 using ChosenKind = CsvColumns::Choices::Kind;
+
+// Each record has the description.
+constexpr std::size_t kDescribedJsonFieldsMax = 1024;
 
 // A database prints such a value in its own way: TRUE as 1, 19.9 as 19.90, and a time in another zone.
 bool loses_spelling(TypeKind kind) {
@@ -48,8 +52,14 @@ void plan_cells(const CsvColumns::Column& column, const ColumnSurvey::Verdict& v
 
 }  // namespace
 
+ColumnSurvey CsvColumns::new_survey() const {
+  ColumnSurvey survey(!options_.survey);
+  if (detects_tables_ && options_.null_values.empty()) survey.allow_missing_words();
+  return survey;
+}
+
 CsvColumns::Column& CsvColumns::column(const std::string& name) {
-  const auto [entry, is_new] = columns_.try_emplace(csv_column_key(name), Column{.survey = ColumnSurvey(!options_.survey)});
+  const auto [entry, is_new] = columns_.try_emplace(csv_column_key(name), Column{.survey = new_survey()});
   if (is_new) stored_plan_.clear();
   return entry->second;
 }
@@ -71,11 +81,12 @@ CsvOptions CsvColumns::options_of(const Column& column) const {
 
 ColumnSurvey::Verdict CsvColumns::conclude(const Column& column, Conventions conventions) const {
   if (column.choices.kind == ChosenKind::kText) return {};
+  if (column.is_delivered && column.is_blank) return {};
   conventions.keeps_type = column.choices.kind != ChosenKind::kNone;
   ColumnSurvey::Verdict verdict = column.survey.conclude(conventions, options_of(column));
   // A later row may still give the column a type.
   const bool has_text = column.survey.has(ColumnSurvey::kEmpty) && (options_.survey || column.survey.findings().has_null);
-  if (!has_filled_cell(column.survey) && !has_text) verdict.type = {};
+  if (!has_filled_cell(column.survey) && !has_text && !column.is_blank) verdict.type = {};
   return verdict;
 }
 
@@ -94,7 +105,14 @@ void CsvColumns::check_fit(const Column& column, const std::string& name, const 
 void CsvColumns::set_type(Column& column, const std::string& name, const ColumnSurvey::Verdict& verdict) {
   if (column.is_delivered && !has_converted_cells(column) && verdict.type.kind == TypeKind::kString &&
       column.type.kind != TypeKind::kString)
-    retyped_[name] = format_type(column.type);
+    retyped_[name] = fmt::format(
+        "has become text, but earlier rows were delivered as {}; a table keeps that type, or has those rows in its own spelling",
+        format_type(column.type));
+  if (column.is_delivered && column.is_blank && has_filled_cell(column.survey) && column.choices.kind == ChosenKind::kNone) {
+    column.choices.kind = ChosenKind::kText;
+    if (column.survey.conclude(conventions(), options_of(column)).type.kind != TypeKind::kString)
+      retyped_[name] = "had no values in the first files, so its later numbers or dates are delivered as text";
+  }
   column.type = verdict.type;
   if (column.planned == column.survey.findings()) return;
   // A table reads 1.234 with a decimal point even if it arrives as text.
@@ -108,7 +126,7 @@ void CsvColumns::set_type(Column& column, const std::string& name, const ColumnS
   stored_plan_.clear();
 }
 
-void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layout) {
+void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layout, bool is_complete) {
   Conventions delimiters = delimiters_;
   delimiters.has_semicolons = delimiters.has_semicolons || layout.delimiter == ';';
   delimiters.has_only_commas = delimiters.has_only_commas && layout.delimiter == ',';
@@ -116,6 +134,7 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
   all.has_semicolons = delimiters.has_semicolons;
   all.has_only_commas = delimiters.has_only_commas;
   std::vector<ColumnSurvey> merged = surveyed.surveys;
+  if (!detects_tables_) std::ranges::for_each(merged, &ColumnSurvey::forbid_missing_words);
   const auto for_known_columns = [&](const auto& visit) {
     for (std::size_t i = 0; i < merged.size(); ++i) {
       if (const auto known = columns_.find(csv_column_key(surveyed.names[i])); known != columns_.end()) visit(known->second, i);
@@ -130,8 +149,33 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
     Column& added = column(surveyed.names[i]);
     merged[i].merge(added.planned);
     added.survey = std::move(merged[i]);
+    if (!added.is_delivered) added.is_blank = detects_tables_ && (is_complete || added.is_blank) && !has_filled_cell(added.survey);
     set_type(added, surveyed.names[i], conclude(added, all));
   }
+}
+
+void CsvColumns::add_json_file(const SurveyedColumns& surveyed) {
+  for (std::size_t i = 0; i < surveyed.names.size(); ++i) {
+    auto field = std::ranges::find(json_fields_, surveyed.names[i], &JsonField::name);
+    if (field == json_fields_.end() && json_fields_.size() == kDescribedJsonFieldsMax) continue;
+    if (field == json_fields_.end()) field = json_fields_.insert(field, {.name = surveyed.names[i]});
+    const ColumnSurvey::Verdict verdict = surveyed.surveys[i].conclude({}, {.infer_types = true});
+    if (verdict.is_null || field->type.kind == TypeKind::kJson) continue;
+    const bool is_nested = verdict.type.kind == TypeKind::kJson;
+    const std::optional<Type> common =
+        is_nested || field->type.kind == TypeKind::kUnknown ? verdict.type : values::common_type(field->type, verdict.type);
+    const bool differs = field->type.kind != TypeKind::kUnknown && field->type.kind != verdict.type.kind;
+    field->type = common.value_or(Type{.kind = TypeKind::kString});
+    field->is_mixed = field->type.kind == TypeKind::kString && (field->is_mixed || differs || !verdict.forced_by.empty());
+  }
+  TableSchema schema;
+  for (const JsonField& field : json_fields_) schema.columns.push_back({.name = field.name, .type = field.is_mixed ? field.type : Type()});
+  json_description_ = std::ranges::any_of(json_fields_, &JsonField::is_mixed) ? format_table_schema(schema) : "";
+}
+
+void CsvColumns::add_notes(const std::vector<std::string>& notes, const std::string& file) {
+  if (std::exchange(last_notes_, notes) == notes) return;
+  for (const std::string& note : notes) guesses_.push_back(fmt::format("{}: {}", file, note));
 }
 
 CsvColumns::View CsvColumns::view(const std::vector<std::string>& names) {
@@ -163,7 +207,7 @@ void CsvColumns::check_row(const View& view, std::span<const CsvCell> cells) {
 }
 
 void CsvColumns::restore(Column& column, ColumnSurvey::Findings findings) const {
-  column.survey = ColumnSurvey(!options_.survey);
+  column.survey = new_survey();
   column.survey.merge(findings);
   column.planned = column.survey.findings();
 }
@@ -207,12 +251,13 @@ bool CsvColumns::add_row(View& view, std::span<const CsvCell> cells) {
   const Conventions all = conventions();
   for (std::size_t i = 0; i < view.columns.size(); ++i) {
     Column& column = *view.columns[i];
+    if (!column.is_delivered && has_filled_cell(column.survey)) column.is_blank = false;
     const ColumnSurvey::Verdict verdict = conclude(column, all);
     set_type(column, view.plan[i].source, verdict);
     settle(column, view.plan[i].source, verdict);
     plan_cells(column, verdict, view.plan[i]);
     if (lacks_separator(column)) view.plan[i].spelling.decimal_separator = '\0';
-    column.is_delivered = column.is_delivered || (loses_spelling(column.type.kind) && !cells[i].text.empty());
+    column.is_delivered = column.is_delivered || column.is_blank || (loses_spelling(column.type.kind) && !cells[i].text.empty());
     column.awaits_value = loses_spelling(column.type.kind) && !column.is_delivered;
   }
   view.version = version_;
@@ -221,13 +266,11 @@ bool CsvColumns::add_row(View& view, std::span<const CsvCell> cells) {
 
 void CsvColumns::report(const Context& context, std::string_view prefix) {
   for (const std::string& guess : std::exchange(guesses_, {})) context.log(LogLevel::kInfo, guess);
-  for (const auto& [name, type] : std::exchange(retyped_, {})) {
+  for (const auto& [name, change] : std::exchange(retyped_, {})) {
     context.raise_condition({.code = fmt::format("{}.column_retyped", prefix),
                              .subject = name,
-                             .text = fmt::format("CSV column {:?} has become text, but earlier rows were delivered as {}; a table keeps "
-                                                 "that type, or has those rows in its own spelling",
-                                                 name, type),
-                             .hint = "Load the files again if the spelling matters, or run `sluice connector acknowledge`."});
+                             .text = fmt::format("CSV column {:?} {}", name, change),
+                             .hint = "Load the files again if the type or the spelling matters, or run `sluice connector acknowledge`."});
   }
   for (const auto& [name, advice] : std::exchange(ambiguous_, {})) {
     context.raise_condition({.code = fmt::format("{}.column_ambiguous", prefix),

@@ -32,8 +32,9 @@ class CsvColumns {
     ColumnSurvey survey;
     ColumnSurvey::Findings planned = {};  // those that `type` is made from
     Choices choices = {};
-    bool is_delivered = false;  // with a type that loses the spelling
+    bool is_delivered = false;  // with a type that loses the spelling, or as text without any value
     bool awaits_value = false;  // that would set is_delivered
+    bool is_blank = false;      // it is text while it has no values, because a complete file has none
     Type type = {};
     std::string name = {};  // as the first file spells it, with `csv.survey`
   };
@@ -51,7 +52,7 @@ class CsvColumns {
 
   CsvColumns() = default;
   // Continues with the results of stored() and stored_plan(). Throws std::runtime_error if they are corrupt.
-  CsvColumns(CsvOptions options, std::span<const std::uint64_t> stored, std::string_view stored_plan);
+  CsvColumns(CsvOptions options, std::span<const std::uint64_t> stored, std::string_view stored_plan, bool detects_tables = false);
   // Throws as the constructor does.
   static void check(std::span<const std::uint64_t> stored, std::string_view stored_plan) {
     (void)CsvColumns({.survey = true}, stored, stored_plan);
@@ -64,7 +65,13 @@ class CsvColumns {
   void report(const Context& context, std::string_view prefix);
 
   // Adds the survey of a file with rows. Throws Problem, and changes nothing, if its cells contradict the delivered ones.
-  void add_file(const SurveyedColumns& surveyed, const CsvLayout& layout);
+  void add_file(const SurveyedColumns& surveyed, const CsvLayout& layout, bool is_complete);
+  // Adds the survey of a JSON file. It is not stored, because it matters only for the creation of columns.
+  void add_json_file(const SurveyedColumns& surveyed);
+  // Describes the JSON fields of mixed types as text, and leaves the other types to the sink. Empty if there are no such fields.
+  [[nodiscard]] const std::string& json_description() const { return json_description_; }
+  // Takes the guesses about a file, for report().
+  void add_notes(const std::vector<std::string>& notes, const std::string& file);
   [[nodiscard]] std::shared_ptr<const Layout> add_layout(const SurveyedFile& file, const std::string& name);
   // Null if the layout is no longer stored.
   [[nodiscard]] std::shared_ptr<const Layout> layout(std::uint32_t id) const;
@@ -76,6 +83,13 @@ class CsvColumns {
   [[nodiscard]] bool add_row(View& view, std::span<const CsvCell> cells);
 
  private:
+  struct JsonField {
+    std::string name;
+    Type type = {};
+    bool is_mixed = false;
+  };
+
+  [[nodiscard]] ColumnSurvey new_survey() const;
   [[nodiscard]] Column& column(const std::string& name);
   [[nodiscard]] Conventions conventions() const;
   [[nodiscard]] CsvOptions options_of(const Column& column) const;
@@ -91,6 +105,9 @@ class CsvColumns {
   void keep(std::shared_ptr<const Layout> layout);
 
   CsvOptions options_;
+  bool detects_tables_ = false;
+  std::vector<JsonField> json_fields_;
+  std::string json_description_;
   std::map<std::uint64_t, Column> columns_;            // by a hash of the name
   std::deque<std::shared_ptr<const Layout>> layouts_;  // the last one was used last
   std::size_t layout_bytes_ = 0;
@@ -99,7 +116,7 @@ class CsvColumns {
   mutable std::string stored_plan_;      // empty if it is outdated
   std::vector<std::string> last_notes_;  // a series of similar files is logged once
   // Not reported yet.
-  std::map<std::string, std::string> retyped_;  // the earlier type of each column
+  std::map<std::string, std::string> retyped_;  // what has happened to each column
   std::map<std::string, std::string> ambiguous_;
   std::vector<std::string> guesses_;
 };

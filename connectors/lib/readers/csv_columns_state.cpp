@@ -90,6 +90,7 @@ std::uint64_t pack_csv_findings(const Findings& findings, const CsvColumns::Choi
   out.put(choices.kind, 3);
   out.put(choices.separator, 2);
   out.put(choices.order, 2);
+  out.put(findings.forms >> ColumnSurvey::kMissing & 1U, 1);
   return out.bits;
 }
 
@@ -100,6 +101,7 @@ Findings unpack_csv_findings(std::string_view text, CsvColumns::Choices& choices
   Findings findings{.forms = in.take(kStoredFormBits), .has_null = in.take<bool>(1), .orders = in.take(3)};
   for (ColumnSurvey::Digits& digits : findings.digits) digits = {in.take<int>(6), in.take<int>(5), in.take<bool>(1)};
   choices = {in.take<CsvColumns::Choices::Kind>(3), in.take<DecimalSeparator>(2), in.take<DateOrder>(2)};
+  findings.forms |= in.take(1) << ColumnSurvey::kMissing;
   return findings;
 }
 
@@ -129,8 +131,8 @@ std::uint64_t csv_column_key(const std::string& name) {
   return cdc::Fingerprint().add(folded_name(name)).value() & kCsvNameMask;
 }
 
-CsvColumns::CsvColumns(CsvOptions options, std::span<const std::uint64_t> stored, std::string_view stored_plan)
-    : options_(std::move(options)) {
+CsvColumns::CsvColumns(CsvOptions options, std::span<const std::uint64_t> stored, std::string_view stored_plan, bool detects_tables)
+    : options_(std::move(options)), detects_tables_(detects_tables && options_.survey) {
   try {
     JsonDocument document;
     restore_plan(stored, options_.survey && !stored_plan.empty() ? document.parse(stored_plan) : JsonValue());
@@ -147,6 +149,7 @@ void CsvColumns::restore_plan(std::span<const std::uint64_t> stored, JsonValue p
     Findings findings = i < surveyed.size() ? unpack_csv_findings(surveyed[i], column.choices) : unpack_csv_type({.bits = stored[i]});
     forget_overridden(options_, column.choices, findings);
     restore(column, findings);
+    column.is_blank = column.is_delivered && (findings.forms & ~(1U << ColumnSurvey::kEmpty)) == 0;
     columns_.insert_or_assign(stored[i] & kCsvNameMask, std::move(column));
   }
   restore_layouts(plan);
@@ -201,9 +204,7 @@ std::shared_ptr<const CsvColumns::Layout> CsvColumns::add_layout(const SurveyedF
   }
   std::shared_ptr<const Layout> added = make_stored_layout(std::move(named));
   if (const std::shared_ptr<const Layout> known = layout(added->id); known && known->json == added->json) added = known;
-  if (std::exchange(last_notes_, file.notes) != file.notes) {
-    for (const std::string& note : file.notes) guesses_.push_back(fmt::format("{}: {}", name, note));
-  }
+  add_notes(file.notes, name);
   keep(added);
   return added;
 }

@@ -19,7 +19,7 @@ struct CsvTable::Survey {
 
   SurveyInput input;
   Options options;
-  SurveyRules rules{.options = options, .keeps_bad_rows = false, .expected = {}, .is_csv_only = true, .is_simple = !options.csv.survey};
+  SurveyRules rules{.options = options, .keeps_bad_rows = false, .expected = {}, .is_simple = !options.csv.survey};
   SurveyedColumns columns;
   FileSurvey file{input, rules, columns};
 };
@@ -31,6 +31,13 @@ CsvTable::CsvTable(const Options& options, std::string_view name, const Position
   const bool is_named_csv = options.format == FileFormat::kAuto && is_csv_extension(format_extension(name));
   const bool may_be_csv = options.format == FileFormat::kCsv || (is_named_csv && (kind == Kind::kCsv || kind == Kind::kUnknown));
   needs_survey_ = (options.csv.infer_types || options.csv.survey) && may_be_csv && !layout_;
+  // A partly read file continues in its format. Any other name may be that of a log.
+  const bool detects = options.detects_tables && options.csv.survey && options.format == FileFormat::kAuto;
+  if (!detects || start.offset > 0 || options.multiline.enabled()) return;
+  const std::string extension = format_extension(name);
+  if (extension == ".txt" || extension == ".dat") expected_ = Expected::kText;
+  if (is_json_extension(extension) || extension == ".geojson") expected_ = Expected::kJson;
+  needs_survey_ = needs_survey_ || expected_ != Expected::kCsv;
 }
 
 CsvTable::~CsvTable() = default;
@@ -38,10 +45,12 @@ CsvTable::~CsvTable() = default;
 void CsvTable::begin_survey(SurveyInput input, bool may_continue, bool is_partly_read) {
   survey_ = std::make_unique<Survey>(std::move(input), options_);
   if (is_csv_) survey_->options.format = FileFormat::kCsv;
+  survey_->options.multiline = {};  // it does not apply to CSV
   SurveyRules& rules = survey_->rules;
-  rules.keeps_bad_rows = options_.csv.keep_bad_rows || (is_partly_read && options_.csv.survey);
+  rules.keeps_bad_rows = options_.csv.keep_bad_rows || (is_partly_read && options_.csv.survey) || expected_ == Expected::kJson;
   rules.expected = columns_.expected_names();
-  rules.may_continue = may_continue;
+  rules.may_continue = !std::exchange(is_complete_, false) && may_continue;
+  awaits_rest_ = false;
 }
 
 void CsvTable::continue_survey() {
@@ -50,8 +59,9 @@ void CsvTable::continue_survey() {
   has_one_column_ = survey->file.has_one_column();
   try {
     const std::optional<SurveyedFile> file = survey->file.step();
-    if (file) adopt(*file, *survey);
-    if (!file) survey_ = std::move(survey);
+    const bool is_useful = adopt_start(*survey);
+    if (is_useful && file) adopt(*file, *survey);
+    if (is_useful && !file) survey_ = std::move(survey);
   } catch (const OutcomeError&) {
     survey_ = std::move(survey);
     throw;
@@ -60,29 +70,62 @@ void CsvTable::continue_survey() {
     throw;
   } catch (const Problem& problem) {
     const std::string line = problem.line == 0 ? "" : fmt::format("line {}: ", problem.line);
-    if (options_.csv.survey) throw ReadError(ReadError::Cause::kCsv, line + problem.with_advice());
+    const ReadError::Cause cause = expected_ == Expected::kJson ? ReadError::Cause::kJson : ReadError::Cause::kCsv;
+    if (stops_input(*survey)) throw ReadError(cause, line + problem.with_advice());
+    (void)adopt_start(*survey);
   } catch (const std::runtime_error& error) {
     const bool has_cause = dynamic_cast<const ReadError*>(&error) != nullptr || dynamic_cast<const TextError*>(&error) != nullptr ||
                            dynamic_cast<const GzipError*>(&error) != nullptr;
-    if (options_.csv.survey && has_cause) throw;
-    if (options_.csv.survey) throw ReadError(ReadError::Cause::kCsv, error.what());
+    if (stops_input(*survey) && has_cause) throw;
+    if (stops_input(*survey)) throw ReadError(ReadError::Cause::kCsv, error.what());
+    (void)adopt_start(*survey);
   }
   needs_survey_ = survey_ != nullptr;
+}
+
+bool CsvTable::is_expected(const Recognised& found) const {
+  if (expected_ == Expected::kJson) return found.kind == Kind::kJson || found.kind == Kind::kLines;
+  // A log has no header, although its first lines may look like rows.
+  return found.kind == Kind::kCsv && (expected_ == Expected::kCsv || found.names_columns);
+}
+
+bool CsvTable::adopt_start(const Survey& survey) {
+  const Recognised& found = survey.file.recognised();
+  // A step that starts again with other assumptions may not have come that far.
+  if (!is_expected(found)) return survey.file.will_restart();
+  if (expected_ != Expected::kJson) return true;
+  surveyed_bytes_ = survey.input.size;
+  awaits_rest_ = survey.rules.may_continue && found.list.depends_on_rest;
+  if (awaits_rest_ || found.list.member.empty() || recoded_) return !awaits_rest_;
+  recoded_ = std::make_unique<Options>(options_);
+  recoded_->format = FileFormat::kJsonValues;
+  recoded_->array_field = found.list.member;
+  columns_.add_notes({found.list.note}, survey.input.shown);
+  return true;
+}
+
+bool CsvTable::stops_input(const Survey& survey) const {
+  const Recognised& found = survey.file.recognised();
+  if (expected_ == Expected::kJson) return !found.list.choices.empty() && !(survey.rules.may_continue && found.list.depends_on_rest);
+  return options_.csv.survey && (is_expected(found) || (expected_ == Expected::kCsv && found.kind == Kind::kUnknown));
 }
 
 void CsvTable::adopt(const SurveyedFile& file, const Survey& survey) {
   surveyed_bytes_ = std::max(surveyed_bytes_, file.end_offset);
   if (!file.is_tabular || file.rows == 0) return;
-  if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv);
+  if (expected_ == Expected::kJson) return columns_.add_json_file(survey.columns);
+  if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv, /*is_complete=*/!survey.rules.may_continue);
   if (options_.csv.survey) set_layout(columns_.add_layout(file, survey.input.shown));
 }
 
 void CsvTable::set_layout(std::shared_ptr<const CsvColumns::Layout> layout) {
   layout_ = std::move(layout);
   recoded_.reset();
-  if (!layout_ || options_.lines.encoding != "auto" || layout_->file.encoding == "auto") return;
+  const bool has_other_encoding = layout_ && options_.lines.encoding == "auto" && layout_->file.encoding != "auto";
+  if (!layout_ || (!has_other_encoding && expected_ != Expected::kText)) return;
   recoded_ = std::make_unique<Options>(options_);
-  recoded_->lines.encoding = layout_->file.encoding;
+  if (has_other_encoding) recoded_->lines.encoding = layout_->file.encoding;
+  if (expected_ == Expected::kText) recoded_->format = FileFormat::kCsv;
 }
 
 void CsvTable::forget_layout() {
@@ -90,6 +133,20 @@ void CsvTable::forget_layout() {
   surveyed_bytes_ = 0;
   needs_survey_ = true;
   is_csv_ = false;
+}
+
+// Only the first document has the list. The position tells whether it is inside that.
+const Options& CsvTable::options(const Position& start) const {
+  return recoded_ && (expected_ != Expected::kJson || start.offset == 0) ? *recoded_ : options_;
+}
+
+std::string_view CsvTable::description() const {
+  return expected_ == Expected::kJson ? std::string_view(columns_.json_description()) : std::string_view();
+}
+
+bool CsvTable::has_seen(std::uint64_t bytes) {
+  needs_survey_ = needs_survey_ || bytes > surveyed_bytes_;
+  return !needs_survey_;
 }
 
 bool CsvTable::covers(std::uint64_t end_offset) {

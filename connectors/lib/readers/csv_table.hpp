@@ -16,6 +16,7 @@ namespace sluice::readers {
 //   Reader reader(options, name, start, &table);
 //
 // With `csv.survey`, a file has no layout until it has a row. Its reader then returns Step::kRestart, and the table needs a survey again.
+// With `detect_tables`, an unread text or JSON file is surveyed too. If that finds no table, the Reader detects the format as usual.
 class CsvTable {
  public:
   // `options` and `columns` must outlive the table.
@@ -33,17 +34,33 @@ class CsvTable {
   void forget_layout();
 
   // The remaining functions are for the Reader.
-  // The connector's, with the encoding that the survey has found.
-  [[nodiscard]] const Options& options() const { return recoded_ ? *recoded_ : options_; }
+  // The connector's, with the format, the encoding and the list of rows that the survey has found.
+  [[nodiscard]] const Options& options(const Position& start) const;
+  // The value of cdc::kTableSchemaHeader for a JSON file's objects, or empty.
+  [[nodiscard]] std::string_view description() const;
   [[nodiscard]] CsvColumns& columns() const { return columns_; }
   [[nodiscard]] const std::shared_ptr<const CsvColumns::Layout>& layout() const { return layout_; }
   [[nodiscard]] bool has_one_column() const { return has_one_column_; }
   // Without a layout: returns false, and needs a survey again, unless the last one has seen the line that ends there.
   [[nodiscard]] bool covers(std::uint64_t end_offset);
+  // Whether nothing of a text or JSON file may be read yet.
+  [[nodiscard]] bool is_undecided() const { return expected_ != Expected::kCsv && (needs_survey_ || awaits_rest_); }
+  // While it is undecided: returns false, and needs a survey again, unless the last one has seen that many bytes.
+  [[nodiscard]] bool has_seen(std::uint64_t bytes);
+  // While it is undecided: the input has stopped growing.
+  void survey_as_complete() { needs_survey_ = is_complete_ = true; }
 
  private:
+  // What the settings and the name of the input suggest.
+  enum class Expected : std::uint8_t { kCsv, kText, kJson };
   struct Survey;
 
+  // Whether the input, as far as it is surveyed, is what its name suggests.
+  [[nodiscard]] bool is_expected(const Recognised& found) const;
+  // Returns false if the survey's remaining steps are of no use.
+  [[nodiscard]] bool adopt_start(const Survey& survey);
+  // Whether a fault that the survey has found keeps the input from being read.
+  [[nodiscard]] bool stops_input(const Survey& survey) const;
   void adopt(const SurveyedFile& file, const Survey& survey);
   void set_layout(std::shared_ptr<const CsvColumns::Layout> layout);
 
@@ -53,9 +70,12 @@ class CsvTable {
   std::shared_ptr<const CsvColumns::Layout> layout_;
   std::unique_ptr<Options> recoded_;
   std::uint64_t surveyed_bytes_ = 0;
+  Expected expected_ = Expected::kCsv;
   bool needs_survey_ = false;
   bool is_csv_ = false;  // whatever its name
   bool has_one_column_ = false;
+  bool awaits_rest_ = false;  // of a JSON document
+  bool is_complete_ = false;  // for the next survey
 };
 
 }  // namespace sluice::readers

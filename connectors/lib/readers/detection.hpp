@@ -26,6 +26,14 @@ struct Sample {
   return extension == ".csv" || extension == ".tsv" || extension == ".psv";
 }
 
+[[nodiscard]] inline bool is_json_extension(std::string_view extension) {
+  return extension == ".json" || extension == ".jsonl" || extension == ".ndjson";
+}
+
+[[nodiscard]] inline bool is_workbook_extension(std::string_view extension) {
+  return extension == ".xlsx" || extension == ".xlsm";
+}
+
 [[nodiscard]] bool is_json_object(std::string_view head, std::string_view encoding);
 
 // Returns kUnknown if more bytes are needed. Otherwise returns `configured`, unless that is kUnknown.

@@ -47,6 +47,25 @@ std::unique_ptr<Decoder> make_decoder(Kind kind, const Start& start) {
   }
 }
 
+// Gives JSON objects a description.
+class DescribingConsumer final : public Consumer {
+ public:
+  DescribingConsumer(std::string_view description, Consumer& next) : description_(description), next_(next) {}
+
+  bool consume(const Record& record) override {
+    Record described = record;
+    if (record.table_schema.empty() && record.text.starts_with('{')) described.table_schema = description_;
+    return next_.consume(described);
+  }
+  [[nodiscard]] bool takes_cells() const override { return next_.takes_cells(); }
+  void line_skipped() override { next_.line_skipped(); }
+  void warn(std::string_view text) override { next_.warn(text); }
+
+ private:
+  std::string_view description_;
+  Consumer& next_;
+};
+
 }  // namespace
 
 std::string format_extension(std::string_view name) {
@@ -94,7 +113,7 @@ void Options::check() const {
 
 Reader::Reader(const Options& options, std::string_view name, Position start, CsvTable* csv_table)
     : options_(options.plan           ? options.plan->file(name).options
-               : csv_table != nullptr ? csv_table->options()
+               : csv_table != nullptr ? csv_table->options(start)
                                       : options),
       start_(start),
       csv_table_(csv_table),
@@ -108,6 +127,8 @@ void Reader::choose(bool idle, bool complete) {
   const Kind configured = configured_kind(options_);
   Kind kind = known_kind(options_, start_);
   if (kind == Kind::kUnknown) {
+    if (is_workbook_extension(extension_) && head_.starts_with("PK\x03\x04"))
+      throw ReadError(ReadError::Cause::kBinary, "it is a workbook, which `sluice copy` reads from a local file");
     const std::string_view extension = options_.format == FileFormat::kAuto ? extension_ : std::string_view();
     const bool overlong = head_.size() > options_.lines.max_line_bytes;
     kind = detect_kind({.head = head_,
@@ -171,6 +192,11 @@ void Reader::feed(std::string_view chunk) {
     head_.shrink_to_fit();
     return;
   }
+  if (csv_table_ != nullptr && start_.offset == 0 && csv_table_->is_undecided()) {
+    withheld_bytes_ += chunk.size();
+    line_based_ = false;
+    return;
+  }
   head_.append(chunk);
   if (start_.offset > 0 || known_kind(options_, start_) != Kind::kUnknown) return;
   // UTF-32 can start with three NUL bytes.
@@ -190,17 +216,27 @@ void Reader::choose_and_feed(bool idle, bool complete, Consumer& consumer) {
 }
 
 Step Reader::drain(Consumer& consumer) {
+  if (withheld_bytes_ > 0) return csv_table_->has_seen(hole_ + withheld_bytes_) ? Step::kMore : Step::kRestart;
   choose_and_feed(/*idle=*/false, /*complete=*/false, consumer);
   if (!decoder_) return Step::kMore;
   PlannedConsumer converter(planned_.get(), consumer);
+  const std::string_view description = csv_table_ != nullptr ? csv_table_->description() : "";
+  DescribingConsumer describer(description, consumer);
+  if (!description.empty()) return decoder_->drain(describer);
   return decoder_->drain(planned_ && !line_based_ ? converter : consumer);
 }
 
 Step Reader::flush(const Flush& flush, Consumer& consumer) {
+  if (withheld_bytes_ > 0 && flush.end) {
+    csv_table_->survey_as_complete();
+    return Step::kRestart;
+  }
   choose_and_feed(/*idle=*/true, flush.end, consumer);
   if (!decoder_) return Step::kMore;
   const Step step = drain(consumer);
-  return step == Step::kMore ? decoder_->flush(flush, consumer) : step;
+  const std::string_view description = csv_table_ != nullptr ? csv_table_->description() : "";
+  DescribingConsumer describer(description, consumer);
+  return step == Step::kMore ? decoder_->flush(flush, description.empty() ? consumer : describer) : step;
 }
 
 Step Reader::complete_from(std::string_view head, Position& position, Consumer& consumer) {
@@ -216,7 +252,7 @@ Position Reader::position() const {
 Held Reader::held() const {
   if (decoder_) return decoder_->held();
   const bool only_mark = head_ == "\xEF\xBB\xBF" || head_ == "\xFF\xFE" || head_ == "\xFE\xFF";
-  return {.unfinished_bytes = only_mark ? 0 : head_.size(), .undecided_bytes = head_.size()};
+  return {.unfinished_bytes = only_mark ? 0 : head_.size() + withheld_bytes_, .undecided_bytes = head_.size()};
 }
 
 }  // namespace sluice::readers

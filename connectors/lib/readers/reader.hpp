@@ -35,6 +35,10 @@ constexpr auto enum_names(LongLine) {
   return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
 }
 
+inline constexpr const char* kDetectTablesDescription =
+    "With `csv.survey`, find a file's table as `sluice copy` does: in a `*.txt` file with a header, or in the list of a JSON document. "
+    "`NA` among numbers is null. A CSV column without values and a JSON field of mixed types are text.";
+
 class InputList;
 class Plan;
 class PlannedValues;
@@ -46,6 +50,7 @@ struct Options {
   MultilineRule multiline = {};
   CsvOptions csv = {};
   std::string array_field = {};                // the member of each top-level JSON object that holds the records, or "."
+  bool detects_tables = false;                 // the setting `detect_tables`
   bool allows_binary = false;                  // binary content is split at LF bytes like text
   std::shared_ptr<const Plan> plan = {};       // decides the format, the layout and the columns of each input
   bool has_line_setting = true;                // the user can change `lines.max_line_bytes`
@@ -208,6 +213,7 @@ class Reader {
   bool line_based_ = true;
   std::uint64_t reviewed_ = 0;
   std::uint64_t hole_ = 0;
+  std::uint64_t withheld_bytes_ = 0;  // were fed while the CsvTable could not tell how to read them
   std::string head_;
   std::string warning_;
   std::unique_ptr<PlannedValues> planned_;  // null without a plan

@@ -184,6 +184,11 @@ ColumnSurvey ColumnSurvey::with_words_as_text() const {
   return other;
 }
 
+void ColumnSurvey::forbid_missing_words() {
+  if (has(kMissing)) *this = with_words_as_text();
+  allows_missing_words_ = false;
+}
+
 void ColumnSurvey::note_size(std::string_view text, const Place& place) {
   for (const Digits& digits : digits_) {
     if (digits.whole + digits.scale > kDecimalDigitsMax || digits.scale > kDecimalScaleMax) note(kHuge, text, place);

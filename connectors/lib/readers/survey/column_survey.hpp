@@ -70,7 +70,7 @@ class ColumnSurvey {
     // These only give examples, and are not stored.
     kDecisive,  // 25/02/2026
     kPadded,    // 007
-    // These are text unless the other values allow more. A running connector never has them.
+    // These are text unless the other values allow more. Only the first is stored.
     kMissing,  // NA
     kClock,    // 13:30:00 in a sheet
   };
@@ -125,6 +125,8 @@ class ColumnSurvey {
   void add(const Type& type);
   // Lets a word such as NA be null, if all other cells are numbers.
   void allow_missing_words() { allows_missing_words_ = true; }
+  // Makes such words text, also those that were added already.
+  void forbid_missing_words();
   // The cells that follow come from a sheet, which has times of day, and whose numbers need no guess.
   void add_sheet(bool has_fraction) {
     is_sheet_ = true;

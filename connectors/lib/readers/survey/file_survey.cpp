@@ -12,12 +12,12 @@
 #include "connectors/lib/readers/survey/csv_layout.hpp"
 #include "connectors/lib/readers/survey/first_row_header.hpp"
 #include "connectors/lib/readers/survey/line_batch.hpp"
-#include "connectors/lib/readers/survey/record_list.hpp"
 
 namespace sluice::readers {
 namespace {
 
 constexpr std::uint64_t kSampledJsonRows = 100;
+constexpr std::size_t kRecordBytesPerStep = 2 << 20;
 
 // The first bad row might be valid in one of these styles.
 struct DoubtfulQuoting : std::exception {
@@ -48,40 +48,22 @@ std::vector<Choice> choices_for_row(RowSplitter::Fault fault, const ChosenLayout
   return fault == kTooWide ? std::vector<Choice>() : std::vector{unquoted};
 }
 
-// The records of an input that is no table. It stops counting at a long line or a change of format.
-std::uint64_t count_plain_records(const SurveyInput& input, const Options& options) {
-  struct Counter final : Consumer {
-    std::uint64_t count = 0;
-    bool consume(const Record& /*record*/) override {
-      ++count;
-      return true;
-    }
-  } counter;
-  InputBytes bytes(input);
-  Reader reader(options, input.name);
-  for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
-    reader.feed(chunk);
-    if (reader.drain(counter) != Step::kMore) return counter.count + 1;
-  }
-  (void)reader.flush({.end = true, .groups = true}, counter);
-  return counter.count;
-}
-
 }  // namespace
 
 class FilePass final : private Consumer {
  public:
-  FilePass(const SurveyInput& input, const SurveyRules& rules, const Assumptions& assumed, SurveyedColumns& columns)
+  FilePass(const SurveyInput& input, const SurveyRules& rules, const Assumptions& assumed, Recognised& recognised, SurveyedColumns& columns)
       : input_(input),
         rules_(rules),
         options_(rules.options),
         assumed_(assumed),
+        recognised_(recognised),
         columns_(columns),
         extension_(format_extension(input.name)),
         place_{.file = &input.shown},
         file_{.layout = {.encoding = options_.lines.encoding}} {}
 
-  // Finds the layout of a CSV file, and reads all of any other.
+  // Finds the format and the layout.
   void begin() {
     if (input_.sheet) return begin_sheet();
     if (options_.format == FileFormat::kParquet ||
@@ -94,6 +76,8 @@ class FilePass final : private Consumer {
 
   // Returns false after the last row.
   bool read_rows() {
+    if (records_) return read_records();
+    if (has_json_lines_) return read_json_lines(*lines_);
     try {
       return csv_ && !rules_.reads_sample && read_batches(*csv_);
     } catch (const Problem&) {
@@ -117,7 +101,7 @@ class FilePass final : private Consumer {
   }
 
  private:
-  [[nodiscard]] bool is_named_json() const { return extension_ == ".json" || extension_ == ".jsonl" || extension_ == ".ndjson"; }
+  [[nodiscard]] bool is_named_json() const { return is_json_extension(extension_); }
 
   void read_stream(InputBytes& bytes) {
     const bool is_auto = options_.format == FileFormat::kAuto;
@@ -130,26 +114,25 @@ class FilePass final : private Consumer {
                          configured_kind(options_));
     };
     const bool is_raw = options_.allows_binary || (options_.lines.encoding == "binary" && options_.format != FileFormat::kCsv);
-    if (is_raw || (options_.multiline.enabled() && !rules_.is_csv_only)) {
+    if (is_raw || options_.multiline.enabled()) {
       file_.is_tabular = false;
       return;
     }
     Kind kind = options_.format == FileFormat::kAvro ? Kind::kAvro : detect(is_auto ? std::string_view(extension_) : "");
-    file_.is_tabular = kind == Kind::kCsv || !rules_.is_csv_only;
-    if (!file_.is_tabular) return;
+    recognised_.kind = kind;
     const bool goes_by_content = is_auto && kind == Kind::kLines && !is_named_json() && extension_ != ".log";
     if (goes_by_content) kind = detect(".json");
-    if (kind == Kind::kAvro) return read_records(bytes, kind);
+    if (kind == Kind::kAvro) return begin_records(kind);
     const bool may_be_document = kind == Kind::kJson || (is_auto && kind == Kind::kLines && (goes_by_content || extension_ == ".json"));
-    if (may_be_document && choose_record_list()) kind = Kind::kJson;
-    if (kind == Kind::kJson) return read_records(*bytes_, kind);
+    if (may_be_document && choose_record_list(kind == Kind::kJson)) kind = Kind::kJson;
+    if (kind == Kind::kJson) return begin_records(kind);
     InputLines& lines =
         lines_.emplace(bytes, options_, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
     const std::string head = kind == Kind::kLines ? decode_text(bytes.head(), options_.lines.encoding) : "";
     const std::size_t start = head.find_first_not_of(" \t\r\n");
     if (kind == Kind::kLines &&
         (start == std::string::npos || head[start] == '{' || (is_named_json() && head.find("\n{") != std::string::npos))) {
-      read_json_lines(lines);
+      has_json_lines_ = true;
     } else if (kind == Kind::kCsv || goes_by_content) {
       rules_.is_simple ? find_first_row(lines) : choose_layout(lines, kind == Kind::kCsv);
     } else {
@@ -158,13 +141,14 @@ class FilePass final : private Consumer {
   }
 
   // Returns true if the rows are in a member of the document. The search moves the input's buffer, so the bytes start again.
-  bool choose_record_list() {
+  bool choose_record_list(bool is_indented) {
     file_.layout.array_field = options_.record_list();
     if (input_.is_continuation || !options_.array_field.empty() || !is_json_object(bytes_->head(), options_.lines.encoding)) return false;
-    RecordList list = find_record_list(input_);
+    const RecordList& list = recognised_.list = find_record_list(input_, is_indented);
+    if (!list.choices.empty()) throw Problem(0, "the document has several lists of objects", list.choices);
     bytes_.emplace(input_);
-    if (!list.note.empty()) file_.notes.push_back(std::move(list.note));
-    file_.layout.array_field = std::move(list.member);
+    if (!list.note.empty()) file_.notes.push_back(list.note);
+    file_.layout.array_field = list.member;
     return !file_.layout.array_field.empty();
   }
 
@@ -203,8 +187,7 @@ class FilePass final : private Consumer {
   }
 
   void read_parquet() {
-    file_.is_tabular = !rules_.is_csv_only;
-    if (!file_.is_tabular) return;
+    recognised_.kind = Kind::kParquet;
     file_.layout.format = FileFormat::kParquet;
     const auto read_at = [&](std::uint64_t offset, char* out, std::size_t size) {
       for (std::size_t done = 0; done < size;) done += input_.read(offset + done, size - done).copy(out + done, size - done);
@@ -214,23 +197,30 @@ class FilePass final : private Consumer {
     if (reader.load()) describe(reader.table_schema());
   }
 
-  void read_records(InputBytes& bytes, Kind kind) {
-    Options options = options_;
-    options.format = file_.layout.format = kind == Kind::kJson ? FileFormat::kJsonValues : FileFormat::kAvro;
-    options.array_field = file_.layout.array_field;
-    Reader reader(options, input_.name);
+  void begin_records(Kind kind) {
+    record_options_ = options_;
+    record_options_.format = file_.layout.format = kind == Kind::kJson ? FileFormat::kJsonValues : FileFormat::kAvro;
+    record_options_.array_field = file_.layout.array_field;
+    records_.emplace(record_options_, input_.name);
+  }
+
+  bool read_records() {
     try {
-      for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
-        reader.feed(chunk);
-        if (reader.drain(*this) != Step::kMore) return;
+      std::size_t done = 0;
+      for (std::string_view chunk = bytes_->next(); !chunk.empty(); chunk = bytes_->next()) {
+        records_->feed(chunk);
+        if (records_->drain(*this) != Step::kMore) return false;
+        done += chunk.size();
+        if (done >= kRecordBytesPerStep) return true;
       }
-      (void)reader.flush({.end = true, .groups = true}, *this);
+      (void)records_->flush({.end = true, .groups = true}, *this);
     } catch (const JsonEncodingError& error) {
       throw Problem(0, error.problem(), encoding_choices());
     } catch (const ReadError&) {
       if (extension_ != ".log") throw;
       file_.is_tabular = false;
     }
+    return false;
   }
 
   bool consume(const Record& record) override {
@@ -249,8 +239,9 @@ class FilePass final : private Consumer {
     return wants_rows();
   }
 
-  void read_json_lines(InputLines& lines) {
-    while (wants_rows() && lines.next()) {
+  bool read_json_lines(InputLines& lines) {
+    for (const std::uint64_t end = lines.end_offset() + kRecordBytesPerStep; lines.end_offset() < end;) {
+      if (!wants_rows() || !lines.next()) return false;
       if (trim_cell(lines.text).empty()) continue;
       place_.line = lines.number;
       ++file_.rows;
@@ -262,6 +253,7 @@ class FilePass final : private Consumer {
         if (file_.is_tabular) reject(error.what(), lines.is_valid ? std::vector<Choice>() : encoding_choices());
       }
     }
+    return true;
   }
 
   void add_object(JsonValue row) {
@@ -303,6 +295,7 @@ class FilePass final : private Consumer {
     file_.layout.format = FileFormat::kCsv;
     const CsvLayout& layout = file_.layout.csv = chosen.layout;
     file_.has_header = chosen.has_header;
+    recognised_ = {.kind = Kind::kCsv, .names_columns = chosen.has_header || !options_.csv.columns.empty()};
     if (!input_.sheet) note_dialect(layout);
     file_.notes.insert(file_.notes.end(), chosen.notes.begin(), chosen.notes.end());
     // The columns are added only afterwards, because the last ones may have neither a name nor a value.
@@ -312,7 +305,7 @@ class FilePass final : private Consumer {
       if (columns_.exact.contains(layout.names[i]) || (ignores_case && columns_.folded.contains(folded_name(layout.names[i]))))
         surveys[i] = columns_.surveys[columns_.index_of(layout.names[i], ignores_case)];
     }
-    if (!rules_.is_csv_only && options_.csv.null_values.empty()) std::ranges::for_each(surveys, &ColumnSurvey::allow_missing_words);
+    if (options_.csv.null_values.empty()) std::ranges::for_each(surveys, &ColumnSurvey::allow_missing_words);
     csv_.emplace(chosen, std::move(surveys), options_.csv);
   }
 
@@ -447,6 +440,7 @@ class FilePass final : private Consumer {
   const SurveyRules& rules_;
   const Options& options_;
   const Assumptions& assumed_;
+  Recognised& recognised_;
   SurveyedColumns& columns_;
   std::string extension_;
   Place place_;
@@ -455,6 +449,9 @@ class FilePass final : private Consumer {
   std::optional<InputBytes> bytes_;
   std::optional<InputLines> lines_;
   std::optional<CsvPass> csv_;
+  Options record_options_;
+  std::optional<Reader> records_;  // of JSON values or Avro
+  bool has_json_lines_ = false;
   bool is_after_empty_row_ = false;
   bool has_second_table_ = false;
 };
@@ -479,16 +476,14 @@ std::optional<SurveyedFile> FileSurvey::step() {
     if (!pass_) {
       assumed_.style = untried_.empty() ? std::nullopt : std::optional(untried_.front());
       changed_ = columns_;
-      auto pass = std::make_unique<FilePass>(input_, rules_, assumed_, changed_);
+      auto pass = std::make_unique<FilePass>(input_, rules_, assumed_, recognised_, changed_);
       pass->begin();
       pass_ = std::move(pass);
     }
     if (pass_->read_rows()) return std::nullopt;
     SurveyedFile file = pass_->end();
     if (!file.is_tabular && assumed_.style) throw Problem(0, "this quoting gives no table");
-    if (!file.is_tabular)
-      return SurveyedFile{.is_tabular = false,
-                          .rows = rules_.is_csv_only || rules_.reads_sample ? 0 : count_plain_records(input_, rules_.options)};
+    if (!file.is_tabular) return SurveyedFile{.is_tabular = false};
     columns_ = std::move(changed_);
     return file;
   } catch (const UnclearEncoding&) {

@@ -7,7 +7,9 @@
 #include <string>
 #include <vector>
 
+#include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/survey/column_survey.hpp"
+#include "connectors/lib/readers/survey/record_list.hpp"
 #include "connectors/lib/readers/survey/survey_input.hpp"
 
 namespace sluice::readers {
@@ -30,7 +32,6 @@ struct SurveyRules {
   std::vector<std::string> expected;
   bool reads_sample = false;  // only enough to name the columns
   // The remaining rules are for a running connector.
-  bool is_csv_only = false;   // other input is not tabular, and is not read
   bool may_continue = false;  // an incomplete last row does not count
   bool is_simple = false;     // as without csv.survey: a FirstRowHeader, simple values, and a bad row only ends the pass
 };
@@ -56,6 +57,13 @@ struct Assumptions {
   std::optional<QuoteStyle> style = {};
 };
 
+// What the start of an input has shown.
+struct Recognised {
+  Kind kind = Kind::kUnknown;
+  bool names_columns = false;  // a CSV file has a header, or `csv.columns`
+  RecordList list = {};
+};
+
 class FilePass;
 
 // Adds one input to `columns`, which change only at the end.
@@ -65,11 +73,15 @@ class FileSurvey {
   FileSurvey(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns);
   ~FileSurvey();
 
-  // Reads about 2 MiB of a CSV file, or all of another. Returns the result at the end. Throws Problem, std::runtime_error for unreadable
-  // content, and what `input.read` throws. Only in the last case can it be called again.
+  // Reads about 2 MiB of rows. Returns the result at the end. Throws Problem, std::runtime_error for unreadable content, and what
+  // `input.read` throws. Only in the last case can it be called again.
   [[nodiscard]] std::optional<SurveyedFile> step();
   // The argument for the file's FirstRowHeader, also after an error.
   [[nodiscard]] bool has_one_column() const { return assumed_.has_one_column; }
+  // Valid after the first step, also if that has failed.
+  [[nodiscard]] const Recognised& recognised() const { return recognised_; }
+  // Whether the next step reads the input from its start.
+  [[nodiscard]] bool will_restart() const { return pass_ == nullptr; }
 
  private:
   const SurveyInput& input_;
@@ -77,6 +89,7 @@ class FileSurvey {
   SurveyedColumns& columns_;
   SurveyedColumns changed_;
   Assumptions assumed_;
+  Recognised recognised_;
   std::vector<QuoteStyle> untried_;
   std::unique_ptr<FilePass> pass_;
 };

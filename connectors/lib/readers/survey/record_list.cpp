@@ -11,7 +11,6 @@
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/csv_types.hpp"
-#include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -31,6 +30,7 @@ class TopMembers {
  public:
   // Returns false once the input is known to be something else.
   bool add(char32_t c) {
+    if (c == '\n' && has_begun_) (depth_ > 0 ? has_several_lines_ : ends_line_) = true;
     if (is_quoted_) return add_quoted(c);
     if (c == ' ' || c == '\n' || c == '\r' || c == '\t') return true;
     if (depth_ == 0) {
@@ -48,7 +48,10 @@ class TopMembers {
     return members_.size() <= kEnvelopeMembersMax;
   }
 
-  [[nodiscard]] std::vector<TopMember> result() && { return depth_ == 0 ? std::move(members_) : std::vector<TopMember>(); }
+  [[nodiscard]] const std::vector<TopMember>& members() const { return members_; }
+  [[nodiscard]] bool is_open() const { return depth_ > 0; }
+  [[nodiscard]] bool has_several_lines() const { return has_several_lines_; }
+  [[nodiscard]] bool is_one_whole_line() const { return ends_line_ && !has_several_lines_; }
 
  private:
   bool add_quoted(char32_t c) {
@@ -65,9 +68,11 @@ class TopMembers {
   bool is_quoted_ = false;
   bool is_escaped_ = false;
   bool is_in_value_ = false;
+  bool has_several_lines_ = false;
+  bool ends_line_ = false;
 };
 
-std::vector<TopMember> read_top_members(const SurveyInput& input) {
+TopMembers read_top_members(const SurveyInput& input) {
   InputBytes bytes(input);
   const std::string_view head = std::string_view(bytes.head()).substr(0, 2);
   const bool is_big_endian = head.starts_with('\0') || head == "\xFE\xFF";
@@ -83,7 +88,7 @@ std::vector<TopMember> read_top_members(const SurveyInput& input) {
       if (!members.add(std::exchange(unit, 0))) return {};
     }
   }
-  return std::move(members).result();
+  return members;
 }
 
 bool has_usual_name(const TopMember& member) {
@@ -99,8 +104,10 @@ bool identifies_a_row(const TopMember& member) {
 
 }  // namespace
 
-RecordList find_record_list(const SurveyInput& input) {
-  const std::vector<TopMember> members = read_top_members(input);
+RecordList find_record_list(const SurveyInput& input, bool is_indented) {
+  const TopMembers document = read_top_members(input);
+  if (document.is_open()) return {.depends_on_rest = is_indented || !document.has_several_lines()};
+  const std::vector<TopMember>& members = document.members();
   std::vector<TopMember> lists;
   std::ranges::copy_if(members, std::back_inserter(lists), [](const TopMember& member) {
     return !member.name.empty() && is_utf8(member.name) && (member.start == "[{" || (member.start == "[]" && has_usual_name(member)));
@@ -117,7 +124,7 @@ RecordList find_record_list(const SurveyInput& input) {
       return Choice{fmt::format("the rows are in \"{}\"", list.name), {"array_field=" + list.name}};
     });
     choices.push_back({"the document is one row", {"array_field=."}});
-    throw Problem(0, "the document has several lists of objects", choices);
+    return {.choices = std::move(choices), .depends_on_rest = document.is_one_whole_line()};
   }
   std::vector<std::string> others;
   for (const TopMember& member : members) {
@@ -125,7 +132,8 @@ RecordList find_record_list(const SurveyInput& input) {
   }
   return {.member = name,
           .note = fmt::format("The rows are the objects in \"{}\"{}{}. array_field=. loads the document as one row.", name,
-                              others.empty() ? "" : ", without ", fmt::join(others, ", "))};
+                              others.empty() ? "" : ", without ", fmt::join(others, ", ")),
+          .depends_on_rest = document.is_one_whole_line()};
 }
 
 }  // namespace sluice::readers

@@ -58,6 +58,25 @@ std::string stopped_survey(const Problem& problem, const std::string& file) {
   return stopped_survey(problem.to_json(file));
 }
 
+// The records of an input that is no table. It stops counting at a long line or a change of format.
+std::uint64_t count_plain_records(const SurveyInput& input, const Options& options) {
+  struct Counter final : Consumer {
+    std::uint64_t count = 0;
+    bool consume(const Record& /*record*/) override {
+      ++count;
+      return true;
+    }
+  } counter;
+  InputBytes bytes(input);
+  Reader reader(options, input.name);
+  for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
+    reader.feed(chunk);
+    if (reader.drain(counter) != Step::kMore) return counter.count + 1;
+  }
+  (void)reader.flush({.end = true, .groups = true}, counter);
+  return counter.count;
+}
+
 class TableSurvey {
  public:
   TableSurvey(SurveyRules rules, bool needs_columns) : rules_(std::move(rules)), needs_columns_(needs_columns) {}
@@ -69,6 +88,7 @@ class TableSurvey {
     std::optional<SurveyedFile> result;
     for (FileSurvey survey(input, rules, columns_); !result;) result = survey.step();
     SurveyedFile& file = *result;
+    if (!file.is_tabular) file.rows = count_plain_records(input, options);
     if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = without_directory(input.shown);
     ++files_;
     rows_ += file.rows;

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "connectors/lib/readers/detection.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -81,7 +83,7 @@ void Conditions::add_partial_line(const TrackedFile& file, const TailOptions& op
   if (!file.is_line_based()) {
     return add({"file.partial_line", file.path(), Severity::kInfo,
                 fmt::format("{} is incomplete; its last {} bytes are waiting for the rest", file.path(), file.partial_line_bytes()),
-                "It is reported as truncated if the file " + otherwise + "."});
+                "It is read as it is, or reported as truncated, if the file " + otherwise + "."});
   }
   add({"file.partial_line", file.path(), Severity::kInfo,
        fmt::format("the last line of {} ({} bytes) is waiting for its newline", file.path(), file.partial_line_bytes()),
@@ -89,6 +91,10 @@ void Conditions::add_partial_line(const TrackedFile& file, const TailOptions& op
 }
 
 Condition compressed_condition(const FoundFile& file, std::string_view format) {
+  if (format == "zip" && readers::is_workbook_extension(readers::format_extension(file.path))) {
+    return {"file.compressed", file.path, Severity::kWarning, fmt::format("{} is a workbook, which only `sluice copy` reads", file.path),
+            "Load it with `sluice copy`, save it as CSV, or add it to `exclude`."};
+  }
   return {"file.compressed", file.path, file.name.numbered ? Severity::kInfo : Severity::kWarning,
           fmt::format("{} is skipped because it is compressed ({})", file.path, format),
           format == "gzip" || format == "zstd" ? "Set `compression = \"auto\"` to read it, or add it to `exclude`."

@@ -41,7 +41,7 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
     : options_(std::move(options)),
       patterns_(options_.paths, options_.exclude, options_.tail.scan),
       context_(context),
-      csv_columns_(options_.tail.scan.csv, state.csv_columns, state.csv_plan),
+      csv_columns_(options_.tail.scan.csv, state.csv_columns, state.csv_plan, options_.tail.scan.detects_tables),
       open_(options_.max_open_files),
       watermarks_(state.watermarks),
       next_serial_(state.next_serial) {

@@ -62,6 +62,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
                               .multiline = readers::MultilineRule(config.multiline),
                               .csv = config.csv,
                               .array_field = config.array_field,
+                              .detects_tables = config.detect_tables,
                               .list = config.list};
   scan.check();
   const std::optional<Duration> wait = parse_duration(config.partial_line_wait);
@@ -148,6 +149,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
              "How files are divided into records. `auto` chooses by each file's content and name, and reads `*.csv` and `*.tsv` as CSV.");
   b.optional("detect_format", &FileSourceConfig::detect_format, true,
              "With lines as the format, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
+  b.optional("detect_tables", &FileSourceConfig::detect_tables, false, readers::kDetectTablesDescription);
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");

@@ -43,6 +43,7 @@ struct FileSourceConfig {
   bool detect_format = true;
   readers::CsvOptions csv;
   std::string array_field;
+  bool detect_tables = false;
   std::string plan_file;
   std::string list_file;
   std::shared_ptr<const readers::InputList> list;

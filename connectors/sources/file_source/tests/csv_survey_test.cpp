@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // A running source with csv.survey.
+#include <algorithm>
+#include <map>
+
 #include <sluice/gzip.hpp>
 
 #include "source_fixture.hpp"
@@ -166,6 +169,134 @@ TEST_F(FileSourceCsvSurvey, AStateWithoutAPlanContinues) {
   folder_.append("a.csv", "2,\"1,234\",8\n");
   start_with();
   EXPECT_EQ(drain(), Lines{R"({"id":2,"sum":1234,"zip":"8"})"});
+}
+
+class FileSourceDetectsTables : public FileSourceCsvSurvey {
+ protected:
+  void start_detecting(bool detects = true) {
+    start_on("*", std::string(R"(, "format": "auto", "csv": {"infer_types": true, "survey": true}, "detect_tables": )") +
+                      (detects ? "true" : "false"));
+  }
+  std::string next_description() {
+    host().advance(std::chrono::seconds(2));
+    const PollReport report = take_and_ack();
+    for (const auto& [name, value] : report.records.at(0).headers) {
+      if (name == "sluice.schema") return value;
+    }
+    return "";
+  }
+};
+
+TEST_F(FileSourceDetectsTables, AMissingWordAmongNumbersIsNullAlsoAfterARestart) {
+  folder_.write("a.csv", "mass,land\n9.5,DE\nNA,NA\n");
+  start_detecting();
+  EXPECT_EQ(drain(), (Lines{R"({"mass":9.5,"land":"DE"})", R"({"mass":null,"land":"NA"})"}));
+  folder_.append("a.csv", "N/A,FR\n2,NA\n");
+  restart();
+  EXPECT_EQ(drain(), (Lines{R"({"mass":null,"land":"FR"})", R"({"mass":2,"land":"NA"})"}));
+}
+
+TEST_F(FileSourceDetectsTables, ColumnsAndFilesThatWereDeliveredWithoutTheSettingKeepTheirShape) {
+  folder_.write("a.csv", "mass\n9.5\nNA\n");
+  folder_.write("b.txt", "id,n\n1,2\n3,4\n");
+  start_detecting(false);
+  Lines lines = drain();
+  std::ranges::sort(lines);
+  EXPECT_EQ(lines, (Lines{"1,2", "3,4", "id,n", R"({"mass":"9.5"})", R"({"mass":"NA"})"}));
+  folder_.append("a.csv", "NA\n");
+  start_detecting();
+  EXPECT_EQ(drain(), Lines{R"({"mass":"NA"})"});
+  folder_.append("b.txt", "5,6\n");
+  EXPECT_EQ(read_later(), Lines{"5,6"});
+}
+
+TEST_F(FileSourceDetectsTables, AColumnWithoutValuesIsTextOnlyInACompleteFile) {
+  folder_.write("a.csv", "id,late\n1,\n");
+  start_detecting();
+  EXPECT_EQ(drain(), Lines{R"({"id":1,"late":null})"});
+  folder_.append("a.csv", "2,9.5\n");
+  EXPECT_EQ(read_later(), Lines{R"({"id":2,"late":9.5})"});
+  folder_.write("b.csv", "id,blank\n3,");
+  EXPECT_EQ(read_later(), Lines{});
+  host().advance(std::chrono::minutes(6));
+  EXPECT_NE(next_description().find(R"("blank":string)"), std::string::npos);
+  folder_.write("c.csv", "id,blank\n4,9.5\n");
+  restart();
+  EXPECT_EQ(drain(), Lines{R"({"id":4,"blank":"9.5"})"});
+  expect_problem("had no values in the first files");
+}
+
+TEST_F(FileSourceDetectsTables, ATextFileWithAHeaderIsATableAlsoAfterARestart) {
+  folder_.write("a.txt", "id\tname\n1\tAda\n2\tBob\n");
+  start_detecting();
+  EXPECT_EQ(drain(), (Lines{R"({"id":1,"name":"Ada"})", R"({"id":2,"name":"Bob"})"}));
+  folder_.append("a.txt", "3\tCy\n");
+  restart();
+  EXPECT_EQ(drain(), Lines{R"({"id":3,"name":"Cy"})"});
+}
+
+TEST_F(FileSourceDetectsTables, ALogStaysLines) {
+  start_detecting();
+  for (const auto& [name, lines] : std::map<std::string, Lines>{{"a.txt", {"2026-03-01,INFO,1", "2026-03-02,WARN,2", "2026-03-02,WARN,3"}},
+                                                                {"b.txt", {"Started, at last", "Waiting, again", "Stopped, for now"}},
+                                                                {"c.log", {"id,n", "1,2", "3,4"}},
+                                                                {"d", {"id,n", "1,2", "3,4"}},
+                                                                {"e.json", {R"({"a":1,)", R"({"a":2})", "panic"}}}) {
+    folder_.write(name, lines[0] + "\n" + lines[1] + "\n" + lines[2] + "\n");
+    EXPECT_EQ(read_later(), lines);
+    folder_.append(name, "  at \"main\n");
+    EXPECT_EQ(read_later(), Lines{"  at \"main"});
+  }
+  EXPECT_EQ(problems(), "");
+}
+
+TEST_F(FileSourceDetectsTables, TheListOfAGrowingDocumentGivesTheRows) {
+  start_detecting();
+  for (const char* part : {"{", R"("count":3,"results":[{"n":1},)", R"({"n":2},{"n":3}])"}) {
+    folder_.append("a.json", part);
+    EXPECT_EQ(read_later(), Lines{});
+  }
+  folder_.append("a.json", "}");
+  host().advance(std::chrono::seconds(2));
+  EXPECT_EQ(payloads(take_and_ack(1)), Lines{R"({"n":1})"});
+  restart();
+  EXPECT_EQ(drain(), (Lines{R"({"n":2})", R"({"n":3})"}));
+  EXPECT_EQ(problems(), "");
+}
+
+TEST_F(FileSourceDetectsTables, ALineWithAListWaitsUntilItIsClearWhetherItBeginsALog) {
+  const std::string line = R"({"level":"info","items":[{"n":1}]})";
+  folder_.write("log.json", line + "\n");
+  folder_.write("page.json", line + "\n");
+  start_detecting();
+  EXPECT_EQ(drain(), Lines{});
+  folder_.append("log.json", "{}\n");
+  EXPECT_EQ(read_later(), (Lines{line, "{}"}));
+  host().advance(std::chrono::minutes(6));
+  EXPECT_EQ(drain(), Lines{R"({"n":1})"});
+  folder_.append("page.json", line + "\n");
+  EXPECT_EQ(read_later(), Lines{line});
+}
+
+TEST_F(FileSourceDetectsTables, ADocumentWithSeveralListsNamesTheSetting) {
+  folder_.write("a.json", R"({"cats":[{"n":1}],"dogs":[{"n":2}]})");
+  start_detecting();
+  EXPECT_EQ(drain(), Lines{});
+  expect_problem("array_field=dogs");
+}
+
+TEST_F(FileSourceDetectsTables, OnlyAJsonFieldOfMixedTypesIsDescribed) {
+  folder_.write("a.jsonl", "{\"id\":1,\"zip\":10115}\n{\"id\":2.5,\"zip\":null}\n");
+  start_detecting();
+  EXPECT_EQ(next_description(), "");
+  folder_.write("b.jsonl", "{\"id\":3,\"zip\":\"01067\"}\n");
+  EXPECT_NE(next_description().find(R"(struct<"id":auto,"zip":string>)"), std::string::npos);
+}
+
+TEST_F(FileSourceDetectsTables, AWorkbookNamesTheCommandThatReadsIt) {
+  folder_.write("a.xlsx", "PK\x03\x04 a\n");
+  start_detecting();
+  expect_problem("only `sluice copy` reads");
 }
 
 }  // namespace

@@ -53,7 +53,7 @@ void S3Source::open(std::optional<std::string_view> state) {
   scan_.reader.reset();
   csv_tables_.clear();
   try {
-    csv_columns_ = readers::CsvColumns(reader_options_.csv, state_.csv_columns, state_.csv_plan);
+    csv_columns_ = readers::CsvColumns(reader_options_.csv, state_.csv_columns, state_.csv_plan, reader_options_.detects_tables);
   } catch (const std::runtime_error& error) {
     throw FatalError("s3.corrupt_state", error.what(), {.hint = "run `sluice state reset KEY` to read all objects again"});
   }

@@ -38,6 +38,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
              "`auto` chooses by each object's content and key.");
   b.optional("detect_format", &SourceSettings::detect_format, true,
              "With `text` or `json`, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
+  b.optional("detect_tables", &SourceSettings::detect_tables, false, readers::kDetectTablesDescription);
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
              "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
@@ -75,6 +76,7 @@ readers::Options SourceSettings::reader_options() const {
           .lines = {.max_line_bytes = kLineBytesMax, .cut_long_lines = true, .encoding = encoding},
           .csv = csv,
           .array_field = array_field,
+          .detects_tables = detect_tables,
           .allows_binary = format == ObjectFormat::kRaw,
           .has_line_setting = false};
 }

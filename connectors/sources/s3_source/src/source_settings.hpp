@@ -52,6 +52,7 @@ struct SourceSettings : ClientSettings, GapSettings {
   bool detect_format = true;
   readers::CsvOptions csv{};
   std::string array_field{};
+  bool detect_tables = false;
   std::string encoding{};
   std::string plan_file{};
   std::string list_file{};
