@@ -38,8 +38,9 @@ URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
 # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition. A page does not name them.
 UNLISTED = {
     "accept_unlogged_risk", "acknowledge_gaps_before", "allow_approximation", "connect_schemas", "create_scope", "csv.infer_types", "csv.survey",
-    "default_id", "defer_tables", "detect_format", "existing_files", "export", "export_codec", "export_columns", "export_compression", "export_file",
-    "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types", "keep_existing_rows", "keep_types",
+    "default_id", "defer_tables", "detect_format", "detect_tables", "existing_files", "export", "export_codec", "export_columns",
+    "export_compression", "export_file", "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types",
+    "keep_existing_rows", "keep_types",
     "key_format", "large_events", "list_file", "load", "mapping", "metadata_headers", "mirror_protocol", "narrow_numbers", "native_ids",
     "native_types", "nested_payload", "new_url_starts_over", "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows",
     "payload_only", "plan_file", "query_name", "raw_bson", "row_format", "row_views", "sink_schemas", "skip_foreign_schemas", "snapshot_as_reload",
@@ -165,7 +166,7 @@ def default_notes(schema: Json) -> dict[str, str]:
     first_changes: dict[str, int] = {}
     # Each key keeps the note of its last entry in this order: the newest edition, and within it the first entry of the declaration.
     for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: (edition_of(entry), "edition" in entry and "jobs_only" in entry)):
-        if "with" in entry or "sources" in entry:  # the connector's page explains such an exception
+        if entry.keys() & {"with", "sources", "when_ends"}:  # the connector's page explains such an exception
             continue
         for key, value in dotted(entry.get("plugin_config", {})):
             notes[key] = default_note(entry, value, first_changes.setdefault(key, edition_of(entry)))

@@ -8,7 +8,7 @@ namespace sluice::writers {
 
 void CsvSettings::bind(Binding<CsvSettings>& b) {
   b.optional("columns", &CsvSettings::columns, std::vector<std::string>{}, {.min = 0, .max = kCsvColumnsMax},
-             "The top-level fields to write, in order. `file_sink` requires them for `csv`; `s3_sink` writes all fields by default.");
+             "The top-level fields to write, in order. By default, all fields are written.");
   b.optional("delimiter", &CsvSettings::delimiter, ",", {.min = 1, .max = 16}, "The character between fields.");
   b.optional("header", &CsvSettings::header, true, "Start each file with the column names.");
   b.optional("escape_formulas", &CsvSettings::escape_formulas, true, "Put an apostrophe before text that a spreadsheet would evaluate.");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <boost/algorithm/string/predicate.hpp>
 #include <boost/json.hpp>
 
 #include "runtime/base/printable.hpp"
@@ -59,6 +60,10 @@ class DeclarationReader {
     out.is_for_jobs_only = take(out.file, "jobs_only", json::kind::bool_) == true;
     if (out.edition < 2 && !out.is_for_jobs_only) note("[[defaults]] needs an `edition` of at least 2, or `jobs_only`");
     out.when = table(out.file, "when");
+    for (json::object ends = table(out.file, "when_ends"); !ends.empty();) {
+      const std::string name = ends.begin()->key();
+      out.when_ends[name] = json::value_from(texts(ends, name));
+    }
     out.unless = texts(out.file, "unless");
     out.with = texts(out.file, "with");
     out.sources = texts(out.file, "sources");
@@ -189,6 +194,15 @@ void accept_by_default(const PluginConnector& sink, JobDeclaration& declaration)
   if (sink.compares) declaration.accepts[RecordKind::kChanges].wants = {kMirrorOffer, "bulk_changes"};
 }
 
+bool has_endings(const json::object& settings, const json::object& wanted) {
+  return std::ranges::all_of(wanted, [&](const auto& member) {
+    const json::value* const value = settings.if_contains(member.key());
+    return value != nullptr && value->is_string() && std::ranges::any_of(member.value().get_array(), [&](const json::value& ending) {
+             return boost::algorithm::iends_with(value->get_string(), ending.get_string());
+           });
+  });
+}
+
 }  // namespace
 
 std::string_view describe(RecordKind kind) {
@@ -241,6 +255,7 @@ json::object default_settings(const JobDeclaration& declaration, std::int64_t ed
   json::object file;
   for (const JobDefaults& defaults : declaration.defaults) {
     if (defaults.edition > edition || (defaults.is_for_jobs_only && !is_in_job) || !has_settings(settings, defaults.when)) continue;
+    if (!has_endings(settings, defaults.when_ends)) continue;
     if (!defaults.sources.empty() && std::ranges::count(defaults.sources, source) == 0) continue;
     const auto is_set = [&](const std::string& key) { return settings.contains(key); };
     if (std::ranges::all_of(defaults.with, is_set) && std::ranges::none_of(defaults.unless, is_set)) merge_patch(file, defaults.file);

@@ -59,6 +59,7 @@ struct JobDefaults {
   std::int64_t edition = 0;            // the first edition that has them
   bool is_for_jobs_only = false;       // connector files do not get them
   boost::json::object when{};          // plugin settings that must have these values
+  boost::json::object when_ends{};     // plugin settings that must end with one of these texts, in any case
   std::vector<std::string> unless{};   // plugin settings that must be absent
   std::vector<std::string> with{};     // plugin settings that must be present
   std::vector<std::string> sources{};  // if any: the job's source must be one of these connectors

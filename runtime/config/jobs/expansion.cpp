@@ -99,7 +99,9 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
                    .has_transforms = document.find("transforms") != nullptr,
                    .unique_suffix = "_" + end.name};
   SLUICE_TRY(member.declaration, declaration_for_settings(plugin, member.settings));
-  member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, member.settings, source);
+  json::object written = member.settings;
+  if (document.find("output_format") != nullptr) written["output_format"] = true;  // for `unless`
+  member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, written, source);
   if (const Tree* const event = document.find("event")) member.event = tree_to_json(*event);
   const std::string format = string_at(document, "output_format");
   member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";

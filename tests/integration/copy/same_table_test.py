@@ -18,6 +18,16 @@ FILES = {
     "parts": {"a.csv": "id,day,total\n1,03/04/2026,1234.5\n", "b.csv": "2,03/25/2026,9.9\n3,03/26/2026,5\n", "c.csv": "TOTAL,Id,zip\n5,4,007\n"},
     "escaped": {"a.csv": 'id,note,at,total\n1,"a \\"b\\", c",2026-03-01T10:00:00.123456789Z,1254.4\n2,d,2026-03-01T10:00:01Z,0\n'},
 }
+# Edition 3 reads these differently. Each has the statement for a value that shows it, and the results of the newest edition and of edition 3.
+DETECTED = {
+    "missing": ({"a.csv": "id,mass\n1,9.5\n2,NA\n3,10.5\n"}, "max(mass)", "10.5", "NA"),
+    "listed": ({"a.json": '{"count":2,"results":[{"id":1},{"id":2}]}\n'}, "count(*)", "2", "1"),
+    "blank": ({"a.csv": "id,note,n\n1,,5\n2,,6\n"}, "to_json(min(t::text))", '"(1,,5)"', '"(1,5)"'),
+    "quoted": ({"a.json": '[{"id":1,"zip":10115},{"id":2,"zip":"01067"}]'}, "pg_typeof(min(zip))", "text", "bigint"),
+    "parted": ({"a.jsonl": '{"id":1,"day":"2026-03-01"}\n{"id":2,"day":"unknown"}\n', "b.jsonl": '{"id":3,"day":"2026-03-02"}\n'},
+               "max(day)", "unknown", "2026-03-02"),
+    "tabs": ({"a.txt": "id\tname\n1\tAda\n2\tBob\n"}, "count(*)", "2", "3"),
+}
 
 
 class SameTable(CopyCase):
@@ -27,8 +37,8 @@ class SameTable(CopyCase):
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
-    def write_job(self, name, sink):
-        self.write(f"{name}.toml", f'edition = 3\n[source]\nplugin = "file_source"\npaths = ["{name}/*"]\n[sink]\n{sink}\n')
+    def write_job(self, name, sink, edition=3):
+        self.write(f"{name}.toml", f'edition = {edition}\n[source]\nplugin = "file_source"\npaths = ["{name}/*"]\n[sink]\n{sink}\n')
 
     def query(self, database, statement):
         with closing(sqlite3.connect(self.root / database, timeout=60)) as connection:
@@ -50,6 +60,53 @@ class SameTable(CopyCase):
                     self.assertEqual(self.query(database, f"SELECT name, type FROM pragma_table_info('{name}') ORDER BY name"), columns)
                     self.assertEqual(self.query(database, rows), self.query("copied.db", rows))
                     self.assertEqual(self.query(database, f"SELECT round(sum(total), 6) FROM {name}"), [(1254.4,)])
+
+    def test_a_job_detects_the_table_that_a_copy_does(self):
+        for name, (files, value, *results) in DETECTED.items():
+            with self.subTest(name):
+                for edition, result in zip((4, 3), results, strict=True):
+                    job = f"{name}{edition}"
+                    for file, content in files.items():
+                        self.write(f"{job}/{file}", content)
+                    self.write_job(job, f'plugin = "postgres_sink"\nconnection = "{SHOP}"', edition)
+                    self.run_job(f"{job}.toml", *["--strict"] * (edition == 4))
+                    self.assertEqual(self.sql(f"SELECT {value} FROM {job} t").strip(), result)
+                self.copy(f"{name}4", SHOP, "--table", name)
+                for statement in ("SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '{}'::regclass AND attnum > 0 "
+                                  "ORDER BY attnum", "SELECT t::text FROM {} t ORDER BY id"):
+                    self.assertEqual(self.sql(statement.format(f"{name}4")), self.sql(statement.format(name)))
+
+    def test_a_job_writes_the_format_that_the_name_has(self):
+        rows = 'id,phone,note\n1,+49 30,"a, b"\n2,=1+1,\n'
+        for number, name in enumerate(("out.csv", "out.TSV", "out.jsonl")):
+            with self.subTest(name):
+                self.write(f"j{number}/a.csv", rows)
+                self.write_job(f"j{number}", f'plugin = "file_sink"\npath = "{name}"', 4)
+                self.run_job(f"j{number}.toml", "--strict")
+                self.copy(f"j{number}/a.csv", f"copied_{name}")
+                self.assertEqual((self.root / name).read_text(), (self.root / f"copied_{name}").read_text())
+        self.assertEqual((self.root / "out.csv").read_text(), rows)
+        self.write("j0/b.csv", "phone,id\n-,3\n")
+        self.run_job("j0.toml", "--strict")
+        self.assertEqual((self.root / "out.csv").read_text(), rows + "3,-,\n")
+
+    def test_an_older_edition_or_a_setting_decides_instead_of_the_name(self):
+        line = '{"id":1,"phone":"+49 30"}\n'
+        cases = [(3, "", line), (3, 'format = "csv"\ncsv.columns = ["phone"]', "phone\n'+49 30\n"), (4, 'format = "raw"', line),
+                 (4, "csv.escape_formulas = true", "id,phone\n1,'+49 30\n"),
+                 (4, 'output_format = { type = "csv", columns = ["phone", "id"] }', "'+49 30,1\n")]
+        for number, (edition, settings, expected) in enumerate(cases):
+            with self.subTest(settings):
+                self.write(f"j{number}/a.jsonl", line)
+                self.write_job(f"j{number}", f'plugin = "file_sink"\npath = "{number}.csv"\n{settings}', edition)
+                self.run_job(f"j{number}.toml")
+                self.assertEqual((self.root / f"{number}.csv").read_text(), expected)
+
+    def test_a_directory_of_csv_files_keeps_its_text(self):
+        self.write("j/a.csv", "id,phone\n1,+49 30\n")
+        self.write_job("j", 'plugin = "s3_sink"\ndirectory = "lake"\nformat = "csv"', 4)
+        self.run_job("j.toml")
+        self.assertEqual([file.read_text() for file in self.root.glob("lake/**/*.csv")], ["id,phone\n1,+49 30\n"])
 
     def test_nanoseconds_are_a_time_with_an_original_and_a_null_creates_no_column(self):
         self.write("a.jsonl", '{"id":1,"at":"2026-03-01T10:00:00.123456789Z","nothing":null}\n')

@@ -127,8 +127,7 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
 void FileSinkConfig::validate() const {
   NameTemplate::refuse("/path", path);
   if (export_format == TableFormat::kParquet) parquet::require_library();
-  if ((format == LineFormat::kCsv) == csv.columns.empty())
-    throw ConfigError("/format", "format = \"csv\" and csv.columns must be set together");
+  if (format != LineFormat::kCsv && !csv.columns.empty()) throw ConfigError("/format", "csv.columns needs format = \"csv\"");
   if (export_compression != Compression::kNone && (export_format == TableFormat::kNone || export_format == TableFormat::kParquet))
     throw ConfigError("/export_compression", "only an export as CSV or JSON has this setting");
   csv.check();
@@ -159,6 +158,13 @@ std::string FileSink::act_detached(const Config& config, Context& context, const
 
 void FileSink::open() {
   if (config_.export_format != TableFormat::kNone) export_.emplace(config_.export_settings());
+  const auto is_named = [&](std::string_view ending) { return config_.path.ends_with(ending); };
+  if (!export_ && (is_named(".parquet") || is_named(".gz") || is_named(".zst"))) {
+    context_.log(
+        LogLevel::kWarn,
+        fmt::format("{} gets plain text, despite its name; for Parquet or compressed files, use `sluice copy`, or s3_sink with `directory`",
+                    config_.path));
+  }
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
   const auto refuse = [](const char* code, const std::string& path, int error_number) {
     throw ConnectorError(code, fmt::format("cannot write to {}: {}", path, std::generic_category().message(error_number)),
@@ -220,10 +226,15 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
   with_output_errors([&] {
     if (!output_) {
       const auto interval_us = std::chrono::microseconds(config_.rotate.interval).count();
+      csv_.emplace(TableFormat::kCsv, config_.csv);
       output_.emplace(
           OutputOptions{
-              .path = config_.path, .rotate_bytes = config_.rotate.size.bytes, .rotate_interval_us = interval_us, .header = csv_.header()},
+              .path = config_.path, .rotate_bytes = config_.rotate.size.bytes, .rotate_interval_us = interval_us, .header = csv_->header()},
           parts.front().cluster_id(), context_);
+      TableSchema table;
+      for (const std::string& name : output_->position().columns) table.columns.push_back({.name = name});
+      csv_.emplace(TableFormat::kCsv, config_.csv, std::move(table));
+      header_columns_ = 0;
       flushed_ns_ = context_.monotonic_ns();
     }
     // What is answered here the host commits: it must not be in memory only.
@@ -242,6 +253,22 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
   }
 }
 
+void FileSink::extend_header(const Batch& batch) {
+  for (std::uint32_t i = 0; i < batch.size(); ++i) {
+    try {
+      (void)csv_->extend_header(document_.parse(batch[i].payload_or_empty()));
+    } catch (const RecordError&) {
+      continue;  // encode() fails that record
+    }
+  }
+  const std::vector<TableColumn>& columns = csv_->table().columns;
+  if (columns.size() == header_columns_) return;
+  std::vector<std::string> names(columns.size());
+  std::ranges::transform(columns, names.begin(), &TableColumn::name);
+  with_output_errors([&] { output_->set_columns(std::move(names), csv_->header(), context_.wall_us()); });
+  header_columns_ = columns.size();
+}
+
 void FileSink::encode(const Batch& batch, const Record& record, std::string& out) {
   if (config_.format == LineFormat::kNdjson && !config_.record_envelope) {
     append_event_json(batch, record, out);
@@ -253,7 +280,9 @@ void FileSink::encode(const Batch& batch, const Record& record, std::string& out
     throw RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw and csv formats cannot write",
                       {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."});
   } else if (config_.format == LineFormat::kCsv) {
-    csv_.append(document_.parse(record.payload_or_empty()), {}, out);
+    if (csv_->table().columns.empty())
+      throw RecordError("file.no_payload", "the first row of a CSV file must be a JSON object with fields");
+    csv_->append(document_.parse(record.payload_or_empty()), {}, out);
   } else {
     out.append(record.payload_or_empty());
   }
@@ -279,6 +308,7 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
   finish_background_flush();
   // What an earlier flush could not store comes first, so that memory stays bounded.
   if (output_->pending().size() >= config_.flush_bytes.bytes) flush_output();
+  if (finds_columns()) extend_header(batch);
 
   PartitionPosition& position = position_of(batch.stream(), batch.topic(), batch.partition());
   const std::uint64_t had_next = position.next;

@@ -86,6 +86,9 @@ class FileSink final : public Sink {
 
   [[nodiscard]] PartitionPosition& position_of(std::string_view stream, std::string_view topic, std::uint32_t partition);
   [[nodiscard]] std::uint64_t take_over(const Assignment& part);
+  [[nodiscard]] bool finds_columns() const { return config_.format == LineFormat::kCsv && config_.csv.columns.empty(); }
+  // Gives each field of the batch a CSV column.
+  void extend_header(const Batch& batch);
   // Throws RecordError, with `out` unchanged, if the record cannot be a line.
   void encode(const Batch& batch, const Record& record, std::string& out);
   [[nodiscard]] bool flush_due();
@@ -100,7 +103,8 @@ class FileSink final : public Sink {
   Context& context_;
   std::optional<Output> output_;
   std::optional<writers::TableExport> export_;  // replaces output_
-  writers::RowEncoder csv_{writers::TableFormat::kCsv, config_.csv};
+  std::optional<writers::RowEncoder> csv_;      // exists with output_
+  std::size_t header_columns_ = 0;              // how many of its columns output_ knows, without `csv.columns`
   JsonDocument document_;
   std::map<PartitionKey, Owned> owned_;
   std::uint64_t flushed_ns_ = 0;

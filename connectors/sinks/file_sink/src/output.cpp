@@ -87,6 +87,17 @@ void Output::load(const std::string& text, const std::string& cluster) {
 
 void Output::rotate_if_header_changed() {
   if (position_.length == 0 || options_.header.empty() || !file_->lacks_header(options_.header)) return;
+  rotate_for_header();
+}
+
+void Output::set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us) {
+  flush(now_us);
+  if (position_.length > 0 && (columns != position_.columns || file_->lacks_header(header))) rotate_for_header();
+  position_.columns = std::move(columns);
+  options_.header = std::move(header);
+}
+
+void Output::rotate_for_header() {
   begin_rotation();
   finish_rotation();
   context_.log(LogLevel::kInfo,

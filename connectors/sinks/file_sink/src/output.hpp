@@ -51,6 +51,8 @@ class Output {
   [[nodiscard]] std::string& pending() { return pending_; }
 
   void flush(std::int64_t now_us);
+  // Flushes, and continues with these CSV columns. A file that has other ones is rotated.
+  void set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us);
 
   [[nodiscard]] std::string rotated_path(std::uint64_t sequence) const;
   [[nodiscard]] std::string position_path() const { return options_.path + ".position"; }
@@ -63,6 +65,7 @@ class Output {
   void begin_rotation();
   void finish_rotation();
   void rotate_if_header_changed();
+  void rotate_for_header();
   void open_active();
   // Returns the number of bytes appended.
   std::size_t append_pending();

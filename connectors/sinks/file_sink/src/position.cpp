@@ -36,10 +36,11 @@ std::string encode_position(const Position& position) {
         {{"stream", p.stream}, {"topic", p.topic}, {"partition", p.partition}, {"incarnation", p.incarnation}, {"next", p.next}});
     if (p.restored) partitions.back().as_object()["restored"] = true;
   }
-  const boost::json::object object{{"version", kPositionVersion},        {"cluster", position.cluster},
-                                   {"sequence", position.sequence},      {"length", position.length},
-                                   {"begun_us", position.begun_us},      {"rotating_inode", position.rotating_inode},
-                                   {"partitions", std::move(partitions)}};
+  boost::json::object object{{"version", kPositionVersion},        {"cluster", position.cluster},
+                             {"sequence", position.sequence},      {"length", position.length},
+                             {"begun_us", position.begun_us},      {"rotating_inode", position.rotating_inode},
+                             {"partitions", std::move(partitions)}};
+  if (!position.columns.empty()) object["columns"] = boost::json::array(position.columns.begin(), position.columns.end());
   return boost::json::serialize(object) + "\n";
 }
 
@@ -70,6 +71,11 @@ Position decode_position(std::string_view text) {
                                    .incarnation = position_number<std::uint64_t>(p, "incarnation"),
                                    .next = position_number<std::uint64_t>(p, "next"),
                                    .restored = p.contains("restored")});
+  }
+  if (const boost::json::value* const columns = object.if_contains("columns")) {
+    const auto names = boost::json::try_value_to<std::vector<std::string>>(*columns);
+    if (!names) throw CorruptPosition("\"columns\" is not a list of strings");
+    position.columns = *names;
   }
   return position;
 }

@@ -28,6 +28,7 @@ struct Position {
   std::int64_t begun_us = 0;         // when the active file got its first record; 0 = it is empty
   std::uint64_t rotating_inode = 0;  // the file that is to become number sequence − 1, if it still has the active name; 0 = none
   std::vector<PartitionPosition> partitions;
+  std::vector<std::string> columns = {};  // of a CSV file, if the records have named them
 
   friend bool operator==(const Position&, const Position&) = default;
 };

@@ -36,6 +36,34 @@ TEST_F(FileSinkTest, AChangedCsvHeaderStartsANewFile) {
   EXPECT_EQ(folder_.read("out.log"), "b;a;longer\n2;1;\n");
 }
 
+TEST_F(FileSinkTest, CsvTakesItsColumnsFromTheRecordsAndKeepsThemAfterARestart) {
+  const std::string config = R"(, "format": "csv")";
+  start_and_assign(config);
+  EXPECT_EQ(sink().write(partition_, std::vector<std::string>{"{}"}).failed.size(), 1U);
+  write({R"({"a":1})", R"({"b":"x,y","a":2})"});
+  flush();
+  start_and_assign(config);
+  write({R"({"b":""})"});
+  flush();
+  EXPECT_EQ(folder_.read("out.log"), "a,b\n1,\n2,\"x,y\"\n,\"\"\n");
+  write({R"({"a":3})"});
+  write({R"({"c":4})"});
+  flush();
+  EXPECT_EQ(folder_.read("out.log.000001"), "a,b\n1,\n2,\"x,y\"\n,\"\"\n3,\n");
+  EXPECT_EQ(folder_.read("out.log"), "a,b,c\n,,4\n");
+}
+
+TEST_F(FileSinkTest, CsvRowsDoNotFollowTheLinesOfAnotherFormat) {
+  start_and_assign();
+  write({R"({"a":1})"});
+  flush();
+  start_and_assign(R"(, "format": "csv")");
+  write({R"({"a":2})"});
+  flush();
+  EXPECT_EQ(folder_.read("out.log.000001"), "{\"a\":1}\n");
+  EXPECT_EQ(folder_.read("out.log"), "a\n2\n");
+}
+
 TEST_F(FileSinkTest, NestsOnlyValidJsonPayloads) {
   start_and_assign(R"(, "nested_payload": true)");
   write({"{\n\"n\": 1.10}", "{}, {}"});
