@@ -76,6 +76,14 @@ class SameTable(CopyCase):
                                   "ORDER BY attnum", "SELECT t::text FROM {} t ORDER BY id"):
                     self.assertEqual(self.sql(statement.format(f"{name}4")), self.sql(statement.format(name)))
 
+    def test_a_later_json_file_of_mixed_types_loses_no_value(self):
+        self.write_job("t", f'plugin = "postgres_sink"\nconnection = "{SHOP}"', 4)
+        self.write("t/a.jsonl", '{"id":1,"zip":10115}\n')
+        self.run_job("t.toml", "--strict")
+        self.write("t/b.jsonl", '{"id":2,"zip":20095}\n{"id":3,"zip":"SW1"}\n{"id":4,"zip":"01067"}\n')
+        self.run_job("t.toml")
+        self.assertEqual(self.sql("SELECT coalesce(_sluice_original_zip, zip::text) FROM t ORDER BY id").split(), ["10115", "20095", "SW1", "01067"])
+
     def test_a_job_writes_the_format_that_the_name_has(self):
         rows = 'id,phone,note\n1,+49 30,"a, b"\n2,=1+1,\n'
         for number, name in enumerate(("out.csv", "out.TSV", "out.jsonl")):

@@ -350,6 +350,18 @@ aws = {{ {credentials} }}
         self.put("c.csv", b"a;b,c\nd;e,f\n")
         self.assertIn("csv.delimiter", self.daemon.cli("run", "--until-drained", code=1))
 
+    def test_edition_4_finds_the_tables_of_text_and_json_objects(self):
+        self.put("a.json.gz", gzip.compress(b'{"count":2,"results":[{"id":1},{"id":2}]}\n'))
+        self.put("b.txt", b"id\tmass\n3\t9.5\n4\tNA\n5\t1.5\n")
+        self.put("c.txt", b"started\n")
+        self.source(options="edition = 4")
+        self.sink("out")
+        self.daemon.command("run", "--until-drained")
+        self.assertCountEqual(self.lines("out", 6), [b'{"id":1}', b'{"id":2}', b'{"id":3,"mass":9.5}', b'{"id":4,"mass":null}', b'{"id":5,"mass":1.5}',
+                                                     b"started"])
+        self.put("d.xlsx", b"PK\x03\x04" + bytes(30))
+        self.assertIn("`sluice copy` reads", self.daemon.cli("run", "--until-drained", code=1))
+
     def test_kills_of_the_daemon_and_the_server_lose_and_repeat_nothing(self):
         self.source(options="rate_limit.records_per_second = 3000\nbatching.max_records = 70")
         self.sink("out", 'format = "raw"\nobject_size = "1KiB"')
