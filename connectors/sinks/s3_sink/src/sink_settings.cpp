@@ -50,12 +50,13 @@ void bind_named_objects(Binding<SinkSettings>& b) {
 
 void bind_parquet(Binding<SinkSettings>& b) {
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
-  b.optional("native_types", &SinkSettings::native_types, false,
-             "In a new Parquet directory, store all decimal columns as decimals. An extra column keeps values that do not fit.");
+  SinkSettings::bind_table_key(
+      b, SinkSettings::kNativeTypes,
+      "In a new Parquet directory, store all decimal columns as decimals. An extra column keeps values that do not fit.");
   b.optional("narrow_numbers", &SinkSettings::narrow_numbers, false,
              "With `native_types`, in a new Parquet directory: a decimal without a precision has 9 fraction digits instead of 18, and "
              "MySQL's `BIGINT UNSIGNED` is an integer.");
-  b.optional("infer_types", &SinkSettings::infer_types, false, kInferTypesDescription);
+  SinkSettings::bind_table_key(b, SinkSettings::kInferTypes, kInferTypesDescription);
 }
 
 void bind_copy(Binding<SinkSettings>& b) {

@@ -5,6 +5,7 @@
 
 #include "connectors/lib/parquet/settings.hpp"
 #include "connectors/lib/s3/client.hpp"
+#include "connectors/lib/tables/settings.hpp"
 #include "connectors/lib/writers/settings.hpp"
 
 namespace sluice::s3 {
@@ -71,7 +72,7 @@ constexpr auto enum_names(Encryption) {
                                               {"dsse_kms", Encryption::kKmsDualLayer}});
 }
 
-struct SinkSettings : ClientSettings {
+struct SinkSettings : ClientSettings, tables::TableSettings {
   std::string directory{};
   std::string path_template{};
   PathTime path_time = PathTime::kLog;
@@ -97,9 +98,7 @@ struct SinkSettings : ClientSettings {
   std::string export_columns{};
   writers::CsvSettings csv{};
   parquet::WriterSettings parquet{};
-  bool native_types = false;
   bool narrow_numbers = false;
-  bool infer_types = false;
   bool nested_payload = false;
   bool record_envelope = true;
   Compression compression = Compression::kNone;
