@@ -81,12 +81,11 @@ CsvOptions CsvColumns::options_of(const Column& column) const {
 
 ColumnSurvey::Verdict CsvColumns::conclude(const Column& column, Conventions conventions) const {
   if (column.choices.kind == ChosenKind::kText) return {};
-  if (column.is_delivered && column.is_blank) return {};
   conventions.keeps_type = column.choices.kind != ChosenKind::kNone;
   ColumnSurvey::Verdict verdict = column.survey.conclude(conventions, options_of(column));
   // A later row may still give the column a type.
   const bool has_text = column.survey.has(ColumnSurvey::kEmpty) && (options_.survey || column.survey.findings().has_null);
-  if (!has_filled_cell(column.survey) && !has_text && !column.is_blank) verdict.type = {};
+  if (!has_filled_cell(column.survey) && !has_text) verdict.type = {};
   return verdict;
 }
 
@@ -105,14 +104,7 @@ void CsvColumns::check_fit(const Column& column, const std::string& name, const 
 void CsvColumns::set_type(Column& column, const std::string& name, const ColumnSurvey::Verdict& verdict) {
   if (column.is_delivered && !has_converted_cells(column) && verdict.type.kind == TypeKind::kString &&
       column.type.kind != TypeKind::kString)
-    retyped_[name] = fmt::format(
-        "has become text, but earlier rows were delivered as {}; a table keeps that type, or has those rows in its own spelling",
-        format_type(column.type));
-  if (column.is_delivered && column.is_blank && has_filled_cell(column.survey) && column.choices.kind == ChosenKind::kNone) {
-    column.choices.kind = ChosenKind::kText;
-    if (column.survey.conclude(conventions(), options_of(column)).type.kind != TypeKind::kString)
-      retyped_[name] = "had no values in the first files, so its later numbers or dates are delivered as text";
-  }
+    retyped_[name] = format_type(column.type);
   column.type = verdict.type;
   if (column.planned == column.survey.findings()) return;
   // A table reads 1.234 with a decimal point even if it arrives as text.
@@ -126,7 +118,7 @@ void CsvColumns::set_type(Column& column, const std::string& name, const ColumnS
   stored_plan_.clear();
 }
 
-void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layout, bool is_complete) {
+void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layout) {
   Conventions delimiters = delimiters_;
   delimiters.has_semicolons = delimiters.has_semicolons || layout.delimiter == ';';
   delimiters.has_only_commas = delimiters.has_only_commas && layout.delimiter == ',';
@@ -149,7 +141,6 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
     Column& added = column(surveyed.names[i]);
     merged[i].merge(added.planned);
     added.survey = std::move(merged[i]);
-    if (!added.is_delivered) added.is_blank = detects_tables_ && (is_complete || added.is_blank) && !has_filled_cell(added.survey);
     set_type(added, surveyed.names[i], conclude(added, all));
   }
 }
@@ -251,13 +242,12 @@ bool CsvColumns::add_row(View& view, std::span<const CsvCell> cells) {
   const Conventions all = conventions();
   for (std::size_t i = 0; i < view.columns.size(); ++i) {
     Column& column = *view.columns[i];
-    if (!column.is_delivered && has_filled_cell(column.survey)) column.is_blank = false;
     const ColumnSurvey::Verdict verdict = conclude(column, all);
     set_type(column, view.plan[i].source, verdict);
     settle(column, view.plan[i].source, verdict);
     plan_cells(column, verdict, view.plan[i]);
     if (lacks_separator(column)) view.plan[i].spelling.decimal_separator = '\0';
-    column.is_delivered = column.is_delivered || column.is_blank || (loses_spelling(column.type.kind) && !cells[i].text.empty());
+    column.is_delivered = column.is_delivered || (loses_spelling(column.type.kind) && !cells[i].text.empty());
     column.awaits_value = loses_spelling(column.type.kind) && !column.is_delivered;
   }
   view.version = version_;
@@ -266,11 +256,13 @@ bool CsvColumns::add_row(View& view, std::span<const CsvCell> cells) {
 
 void CsvColumns::report(const Context& context, std::string_view prefix) {
   for (const std::string& guess : std::exchange(guesses_, {})) context.log(LogLevel::kInfo, guess);
-  for (const auto& [name, change] : std::exchange(retyped_, {})) {
+  for (const auto& [name, type] : std::exchange(retyped_, {})) {
     context.raise_condition({.code = fmt::format("{}.column_retyped", prefix),
                              .subject = name,
-                             .text = fmt::format("CSV column {:?} {}", name, change),
-                             .hint = "Load the files again if the type or the spelling matters, or run `sluice connector acknowledge`."});
+                             .text = fmt::format("CSV column {:?} has become text, but earlier rows were delivered as {}; a table keeps "
+                                                 "that type, or has those rows in its own spelling",
+                                                 name, type),
+                             .hint = "Load the files again if the spelling matters, or run `sluice connector acknowledge`."});
   }
   for (const auto& [name, advice] : std::exchange(ambiguous_, {})) {
     context.raise_condition({.code = fmt::format("{}.column_ambiguous", prefix),

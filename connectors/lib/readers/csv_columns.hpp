@@ -32,9 +32,8 @@ class CsvColumns {
     ColumnSurvey survey;
     ColumnSurvey::Findings planned = {};  // those that `type` is made from
     Choices choices = {};
-    bool is_delivered = false;  // with a type that loses the spelling, or as text without any value
+    bool is_delivered = false;  // with a type that loses the spelling
     bool awaits_value = false;  // that would set is_delivered
-    bool is_blank = false;      // it is text while it has no values, because a complete file has none
     Type type = {};
     std::string name = {};  // as the first file spells it, with `csv.survey`
   };
@@ -65,7 +64,7 @@ class CsvColumns {
   void report(const Context& context, std::string_view prefix);
 
   // Adds the survey of a file with rows. Throws Problem, and changes nothing, if its cells contradict the delivered ones.
-  void add_file(const SurveyedColumns& surveyed, const CsvLayout& layout, bool is_complete);
+  void add_file(const SurveyedColumns& surveyed, const CsvLayout& layout);
   // Adds the survey of a JSON file. It is not stored, because it matters only for the creation of columns.
   void add_json_file(const SurveyedColumns& surveyed);
   // Describes the JSON fields of mixed types as text, and leaves the other types to the sink. Empty if there are no such fields.
@@ -116,7 +115,7 @@ class CsvColumns {
   mutable std::string stored_plan_;      // empty if it is outdated
   std::vector<std::string> last_notes_;  // a series of similar files is logged once
   // Not reported yet.
-  std::map<std::string, std::string> retyped_;  // what has happened to each column
+  std::map<std::string, std::string> retyped_;  // the earlier type of each column
   std::map<std::string, std::string> ambiguous_;
   std::vector<std::string> guesses_;
 };

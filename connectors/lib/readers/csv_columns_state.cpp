@@ -149,7 +149,6 @@ void CsvColumns::restore_plan(std::span<const std::uint64_t> stored, JsonValue p
     Findings findings = i < surveyed.size() ? unpack_csv_findings(surveyed[i], column.choices) : unpack_csv_type({.bits = stored[i]});
     forget_overridden(options_, column.choices, findings);
     restore(column, findings);
-    column.is_blank = column.is_delivered && (findings.forms & ~(1U << ColumnSurvey::kEmpty)) == 0;
     columns_.insert_or_assign(stored[i] & kCsvNameMask, std::move(column));
   }
   restore_layouts(plan);

@@ -114,7 +114,7 @@ void CsvTable::adopt(const SurveyedFile& file, const Survey& survey) {
   surveyed_bytes_ = std::max(surveyed_bytes_, file.end_offset);
   if (!file.is_tabular || file.rows == 0) return;
   if (expected_ == Expected::kJson) return columns_.add_json_file(survey.columns);
-  if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv, /*is_complete=*/!survey.rules.may_continue);
+  if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv);
   if (options_.csv.survey) set_layout(columns_.add_layout(file, survey.input.shown));
 }
 

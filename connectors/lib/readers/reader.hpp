@@ -37,7 +37,7 @@ constexpr auto enum_names(LongLine) {
 
 inline constexpr const char* kDetectTablesDescription =
     "With `csv.survey`, find a file's table as `sluice copy` does: in a `*.txt` file with a header, or in the list of a JSON document. "
-    "`NA` among numbers is null. A CSV column without values and a JSON field of mixed types are text.";
+    "`NA` among numbers is null, and a JSON field of mixed types is text.";
 
 class InputList;
 class Plan;

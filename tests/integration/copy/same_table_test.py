@@ -18,11 +18,11 @@ FILES = {
     "parts": {"a.csv": "id,day,total\n1,03/04/2026,1234.5\n", "b.csv": "2,03/25/2026,9.9\n3,03/26/2026,5\n", "c.csv": "TOTAL,Id,zip\n5,4,007\n"},
     "escaped": {"a.csv": 'id,note,at,total\n1,"a \\"b\\", c",2026-03-01T10:00:00.123456789Z,1254.4\n2,d,2026-03-01T10:00:01Z,0\n'},
 }
-# Edition 3 reads these differently. Each has the statement for a value that shows it, and the results of the newest edition and of edition 3.
+# Each has a statement, and the results of the newest edition and of edition 3.
 DETECTED = {
     "missing": ({"a.csv": "id,mass\n1,9.5\n2,NA\n3,10.5\n"}, "max(mass)", "10.5", "NA"),
     "listed": ({"a.json": '{"count":2,"results":[{"id":1},{"id":2}]}\n'}, "count(*)", "2", "1"),
-    "blank": ({"a.csv": "id,note,n\n1,,5\n2,,6\n"}, "to_json(min(t::text))", '"(1,,5)"', '"(1,5)"'),
+    "blank": ({"a.csv": "id,note,n\n1,,5\n2,,6\n"}, "to_json(min(t::text))", '"(1,5)"', '"(1,5)"'),
     "quoted": ({"a.json": '[{"id":1,"zip":10115},{"id":2,"zip":"01067"}]'}, "pg_typeof(min(zip))", "text", "bigint"),
     "parted": ({"a.jsonl": '{"id":1,"day":"2026-03-01"}\n{"id":2,"day":"unknown"}\n', "b.jsonl": '{"id":3,"day":"2026-03-02"}\n'},
                "max(day)", "unknown", "2026-03-02"),

@@ -9,7 +9,7 @@ constexpr sluice::Code kFileSourceCodes[] = {
      "A CSV column's dates or numbers have several readings. Set `csv.date_order` or "
      "`csv.decimal_separator`, and load the files again."},
     {"file.column_retyped", sluice::CodeKind::kConflict,
-     "A new CSV row does not fit its column's type. Check that column at the destination, then run `sluice connector acknowledge`."},
+     "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},
     {"file.compressed", sluice::CodeKind::kInvalidInput,
      "A matching file is compressed and was skipped. Exclude it, set `compression` for gzip and zstd, or load a workbook or ZIP archive "
      "with `sluice copy`."},

@@ -210,20 +210,15 @@ TEST_F(FileSourceDetectsTables, ColumnsAndFilesThatWereDeliveredWithoutTheSettin
   EXPECT_EQ(read_later(), Lines{"5,6"});
 }
 
-TEST_F(FileSourceDetectsTables, AColumnWithoutValuesIsTextOnlyInACompleteFile) {
+TEST_F(FileSourceDetectsTables, AColumnWithoutValuesGetsTheTypeOfALaterFile) {
   folder_.write("a.csv", "id,late\n1,\n");
   start_detecting();
   EXPECT_EQ(drain(), Lines{R"({"id":1,"late":null})"});
-  folder_.append("a.csv", "2,9.5\n");
-  EXPECT_EQ(read_later(), Lines{R"({"id":2,"late":9.5})"});
-  folder_.write("b.csv", "id,blank\n3,");
-  EXPECT_EQ(read_later(), Lines{});
   host().advance(std::chrono::minutes(6));
-  EXPECT_NE(next_description().find(R"("blank":string)"), std::string::npos);
-  folder_.write("c.csv", "id,blank\n4,9.5\n");
+  folder_.write("b.csv", "id,late\n2,9.5\n");
   restart();
-  EXPECT_EQ(drain(), Lines{R"({"id":4,"blank":"9.5"})"});
-  expect_problem("had no values in the first files");
+  EXPECT_EQ(drain(), Lines{R"({"id":2,"late":9.5})"});
+  EXPECT_EQ(problems(), "");
 }
 
 TEST_F(FileSourceDetectsTables, ATextFileWithAHeaderIsATableAlsoAfterARestart) {

@@ -9,7 +9,7 @@ constexpr sluice::Code kS3SourceCodes[] = {
      "A CSV column's dates or numbers have several readings. Set `csv.date_order` or "
      "`csv.decimal_separator`, and load the objects again."},
     {"s3.column_retyped", sluice::CodeKind::kConflict,
-     "A new CSV row does not fit its column's type. Check that column at the destination, then run `sluice connector acknowledge`."},
+     "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},
     {"s3.gap", sluice::CodeKind::kConflict,
      "s3_source could not read data that was deleted, replaced or added too late. Run `sluice connector acknowledge`."},
     {"s3.no_objects", sluice::CodeKind::kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
