@@ -26,7 +26,7 @@ def canonical(value):
 def is_kept(sent, meant, text):
     if sent is None or text is None:
         return sent is text
-    if isinstance(sent, str) and text in (sent, json.dumps(sent)):
+    if isinstance(sent, str) and text in (sent, json.dumps(sent), meant):
         return True
     return not (isinstance(meant, str) and not TIME.fullmatch(meant)) and canonical(text) == canonical(meant)
 

@@ -15,6 +15,7 @@ class Case:
     means: list | None = None
     rounded: list | None = None
     routes: str = "*"
+    destinations: str = "*"
     source: str | None = None
     log_field: str | None = None
     column: dict | None = None

@@ -7,6 +7,7 @@ import signal
 import subprocess
 from datetime import datetime
 
+from tests.integration.copy.workbooks import workbook
 from tests.servers.matrix import origins
 from tests.servers.matrix.ends import TABLE
 from tests.servers.mirror_conformance.queries.columns import json_text
@@ -21,12 +22,29 @@ def cell(value):
     return value if value is None or isinstance(value, str) else json_text(value)
 
 
+def create_source_table(origin, types):
+    """Returns the source's settings."""
+    origin.prelude = "CREATE TYPE level AS ENUM ('low', 'mid', 'high'); " * ("level" in types.values())
+    origin.columns = ", ".join(["id bigint PRIMARY KEY", *(f"{name} {kind}" for name, kind in types.items())])
+    settings = origin.addresses()
+    origin.cleanup(origins.source_server(origin.dialect).drop, origin.name)
+    return settings
+
+
+def insert_rows(origin, names, rows):
+    def literals(row):
+        return ", ".join("NULL" if row.get(name) is None else origins.literal(cell(row[name])) for name in names)
+
+    origin.sql(f"INSERT INTO {TABLE} VALUES " + ", ".join(f"({literals(row)})" for row in rows))
+
+
 class Route:
     """Sends the rows of one table."""
 
     editions = (3, 2)
     rejects_single_rows = True  # otherwise a rejected row stops its table
     shares_rows = False
+    is_refused = False  # the entrance cannot read this input, and must say so
 
     def __init__(self, daemon, cleanup, target, table, edition):
         self.daemon, self.cleanup, self.target, self.table, self.edition = daemon, cleanup, target, table, edition
@@ -63,6 +81,40 @@ class Json:
         return "".join(json_text(row) + "\n" for row in rows)
 
 
+class Container:
+    """Another way to hold the same rows. It affects only how they are read, so it needs no table of the user's."""
+
+    @staticmethod
+    def carries(case):
+        return case.column is None
+
+
+class JsonArray(Container):
+    extension = "json"
+
+    def file_text(self, rows):
+        return "[\n" + ",\n".join(map(json_text, rows)) + "\n]\n"
+
+
+class Workbook(Container):
+    def write_file(self, rows):
+        path = self.daemon.root / f"input/{rows[0]['id']}.xlsx"
+        path.parent.mkdir(exist_ok=True)
+        path.write_bytes(workbook(Sheet1=[self.names, *([row.get(name) for name in self.names] for row in rows)]))
+        return path
+
+
+class CsvFolder(Container, Csv):
+    """Two files share the rows, so most columns are empty in one of them."""
+
+    def write_file(self, rows):
+        folder = self.daemon.root / f"input/{rows[0]['id']}"
+        folder.mkdir(parents=True)
+        for number, part in enumerate(filter(None, (rows[:len(rows) // 2], rows[len(rows) // 2:]))):
+            (folder / f"part-{number}.csv").write_text(self.file_text(part), encoding="utf-8")
+        return folder
+
+
 class StagedCopy(Route):
     editions = (None,)
     rejects_single_rows = False
@@ -70,9 +122,12 @@ class StagedCopy(Route):
     def flags(self):
         return []
 
+    def addresses(self, rows):
+        return [self.write_file(rows), *self.target.copy_arguments()]
+
     def send(self, rows):
         is_first = rows is self.table.loads[0]
-        command = [self.daemon.program, "copy", self.write_file(rows), *self.target.copy_arguments(), "--plugin-path", self.daemon.build / "plugins",
+        command = [self.daemon.program, "copy", *self.addresses(rows), "--plugin-path", self.daemon.build / "plugins",
                    *self.flags(), *([] if is_first else ["--append"]), *(["--destination-option=allow_rounding=true"] * self.table.allows_rounding)]
         with self.daemon.log_path.open("ab") as log:
             return subprocess.run(command, env=os.environ | {"XDG_STATE_HOME": str(self.daemon.root / "state")}, stdin=subprocess.DEVNULL, stdout=log,
@@ -89,6 +144,45 @@ class DirectCopy(StagedCopy):
         return super().send(rows) or any(path.stat().st_size for path in self.daemon.root.glob("bad.jsonl"))
 
 
+class DatabaseCopy(StagedCopy):
+    """The rows come from a PostgreSQL table whose columns have the cases' `source` types."""
+
+    origin_class = origins.PostgresChanges
+
+    @staticmethod
+    def carries(case):
+        return case.source is not None
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        origin = self.origin_class(self.daemon, self.cleanup)
+        create_source_table(origin, {case.name: self.column_type(case) for case in self.table.cases})
+        at = origins.source_server(origin.dialect).address
+        self.origin, self.url = origin, f"{origin.dialect}://{at.user}:{at.password}@{at.host}:{at.port}/{origin.name}"
+
+    def column_type(self, case):
+        return case.source
+
+    def flags(self):
+        return ["--destination-option=create_tables=false"] if self.table.is_users and self.target.in_edition_1 else []
+
+    def addresses(self, rows):
+        insert_rows(self.origin, self.names, rows)
+        return [self.url, *self.target.database_copy_arguments()]
+
+
+class MysqlCopy(DatabaseCopy):
+    origin_class = origins.MysqlChanges
+    types = {"timestamp": "datetime(6)", "timestamp(0)": "datetime(0)", "real": "float"}
+
+    @staticmethod
+    def carries(case):
+        return case.source not in (None, "timestamptz", "boolean", "interval", "level")
+
+    def column_type(self, case):
+        return self.types.get(case.source, case.source)
+
+
 class Job(Route):
     name = TABLE
 
@@ -100,7 +194,7 @@ class Job(Route):
         self.daemon.deploy(self.name, f"edition = {self.edition}\n{source}{self.target.section(**settings)}")
 
     def source_section(self):
-        return job_section("source", "file_source", paths=[self.daemon.root / "input/*"])
+        return job_section("source", "file_source", paths=[self.daemon.root / "input/**/*"])
 
     def sink_settings(self):
         return {}
@@ -175,9 +269,7 @@ class Mirror(Job):
 
     def source_section(self):
         self.origin = origins.PostgresChanges(self.daemon, self.cleanup)
-        self.origin.columns = ", ".join(["id bigint PRIMARY KEY", *(f"{case.name} {case.source}" for case in self.table.cases)])
-        addresses = self.origin.addresses()
-        self.cleanup(origins.source_server("postgres").drop, self.origin.name)
+        addresses = create_source_table(self.origin, {case.name: case.source for case in self.table.cases})
         return job_section("source", self.plugin, **addresses, **self.source_settings())
 
     def sink_settings(self):
@@ -185,10 +277,7 @@ class Mirror(Job):
         return {"create_tables": False} if self.table.is_users and self.target.in_edition_1 else {}
 
     def add(self, rows):
-        def literals(row):
-            return ", ".join("NULL" if row.get(name) is None else origins.literal(cell(row[name])) for name in self.names)
-
-        self.origin.sql(f"INSERT INTO {TABLE} VALUES " + ", ".join(f"({literals(row)})" for row in rows))
+        insert_rows(self.origin, self.names, rows)
 
 
 class Debezium(Mirror):
@@ -224,3 +313,7 @@ class ConnectRows(Polling):
 WAYS = {"copy_{}_staged": StagedCopy, "copy_{}_direct": DirectCopy, "job_{}_insert": Job, "job_{}_upsert": Upsert}
 ROUTES = {name.format(form.__name__.lower()): type(way.__name__, (form, way), {}) for name, way in WAYS.items() for form in (Csv, Json)}
 ROUTES |= {"job_json_events": Events, "access_log": AccessLog, "polling": Polling, "mirror": Mirror, "debezium": Debezium, "connect_rows": ConnectRows}
+ROUTES |= {"copy_database": DatabaseCopy, "copy_database_mysql": MysqlCopy}
+for name, form in {"json_array": JsonArray, "workbook": Workbook, "csv_folder": CsvFolder}.items():
+    ROUTES[f"copy_{name}"] = type("Copy", (form, StagedCopy), {})
+    ROUTES[f"job_{name}"] = type("Job", (form, Job), {"editions": Job.editions[:1], "is_refused": form is Workbook})

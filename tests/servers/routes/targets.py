@@ -10,7 +10,7 @@ from tests.support.connector_files import job_section
 class Target:
     """An empty database for one table."""
 
-    routes = "copy_*_staged job_*_insert job_json_events access_log polling mirror debezium"
+    routes = "copy_*_staged copy_database* job_*_insert job_json_events access_log polling mirror debezium"
     user_table_routes = ""  # those that also run with a table that the user created
     later_routes = "*"  # those that carry cases with `later` values
     can_allow_rounding = False
@@ -29,6 +29,10 @@ class Target:
 
     def copy_arguments(self):
         raise NotImplementedError
+
+    def database_copy_arguments(self):
+        """With a database as the source, --table selects a table and does not name one."""
+        return self.copy_arguments()
 
     def create_table(self, types):
         """Creates `id` and nullable columns of these types."""
@@ -91,6 +95,9 @@ class Opensearch(Target):
     def copy_arguments(self):
         return [self.url("opensearch"), "--table", f"{self.end.name}.{TABLE}"]
 
+    def database_copy_arguments(self):
+        return [self.url("opensearch"), f"--destination-option=index={self.end.name}.{TABLE}"]
+
 
 class Iceberg(Target):
     routes = "job_*_insert job_json_events access_log polling mirror debezium"
@@ -104,7 +111,7 @@ class Iceberg(Target):
 
 
 class Parquet(Target):
-    routes = "copy_*_staged job_*_insert job_json_events access_log polling mirror"
+    routes = "copy_*_staged copy_database* job_*_insert job_json_events access_log polling mirror"
     later_routes = "job_*"  # a file cannot widen, so `sluice copy --append` refuses another type
 
     def copy_arguments(self):

@@ -34,7 +34,7 @@ def trials(destination):
 
 def plan_tables(destination, name, edition):
     target, route = TARGETS[destination], ROUTES[name]
-    cases = [case for case in read_cases() if route.carries(case) and matches(name, case.routes)]
+    cases = [case for case in read_cases() if route.carries(case) and matches(name, case.routes) and matches(destination, case.destinations)]
     created = [case for case in cases if case.column is None and (not case.later or matches(name, target.later_routes))]
     users = [case for case in cases if destination in (case.column or ()) and matches(name, target.user_table_routes)]
     if edition in (1, 2):
@@ -54,7 +54,9 @@ def results(route, has_reported):
         right, found, losses = right_answers(case), stored.answers(case), stored.altered(case)
         if found["rejected"] != "[]" and not has_reported:
             losses.append(f"the values {found['rejected']} are missing, and nothing was reported")
-        if table.allows_rounding:
+        if route.is_refused:
+            right = dict.fromkeys(right, "absent") | {"rejected": stored.positions(case, table.ids[case])}
+        elif table.allows_rounding:
             right["rejected"] = "[]"
         elif case.misfit and not route.target.enforces_types:
             right["rejected"] = found["rejected"]
