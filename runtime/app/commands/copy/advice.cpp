@@ -4,13 +4,14 @@
 #include <fmt/format.h>
 
 #include "runtime/app/commands/copy/errc.hpp"
-#include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/shell_word.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/url_secrets.hpp"
 
 namespace sluice::app {
 namespace {
+
+constexpr std::size_t kProblemBytesMax = 4096;
 
 void append_copy_argument(const std::string& text, std::string& line) {
   line += ' ' + as_shell_word(url_secrets(text).empty() ? text : mask_urls(text), "-/:=@,");
@@ -57,15 +58,15 @@ std::string copy_command_line(const CopyOptions& options) {
   return line;
 }
 
-Error survey_failure(const CopyOptions& options, const boost::json::value& problem) {
-  Error error(CopyErrc::kFailed, "source: " + in_command_terms(text_field(problem, "text")));
+Error survey_failure(const CopyOptions& options, const SurveyProblem& problem) {
+  Error error(CopyErrc::kFailed, "source: " + in_command_terms(clean_text(problem.text, kProblemBytesMax)));
   error.with("cause", options.source.starts_with("s3://") ? "s3.unreadable" : "file.unreadable");
-  for (const boost::json::value& choice : array_field(problem, "choices")) {
+  for (const SurveyChoice& choice : problem.choices) {
     CopyOptions corrected = options;
-    for (const boost::json::value& setting : array_field(choice, "options")) corrected.source_settings.emplace_back(setting.as_string());
-    error.with("if " + text_field(choice, "when"), copy_command_line(corrected));
+    corrected.source_settings.insert(corrected.source_settings.end(), choice.options.begin(), choice.options.end());
+    error.with("if " + clean_text(choice.when, kProblemBytesMax), copy_command_line(corrected));
   }
-  if (value_field(problem, "is_bad_row") == true && options.bad_rows.empty())
+  if (problem.is_bad_row && options.bad_rows.empty())
     error.with("to load the other rows", copy_command_line(options) + " --bad-rows bad-rows.jsonl");
   return error.with("hint", "Nothing was written. If the input is wrong, correct it and run the same command again.");
 }

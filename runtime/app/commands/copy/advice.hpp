@@ -5,6 +5,7 @@
 #include <string>
 
 #include "runtime/app/commands/copy/copy.hpp"
+#include "runtime/app/commands/copy/survey.hpp"
 
 namespace sluice::app {
 
@@ -12,7 +13,7 @@ namespace sluice::app {
 [[nodiscard]] std::string copy_command_line(const CopyOptions& options);
 
 // The error for a problem that the survey has found. It has a corrected command for each of the problem's choices.
-[[nodiscard]] Error survey_failure(const CopyOptions& options, const boost::json::value& problem);
+[[nodiscard]] Error survey_failure(const CopyOptions& options, const SurveyProblem& problem);
 
 // Removes the work directory and the configuration's structure from a connector's message.
 [[nodiscard]] std::string in_command_terms(std::string text);

@@ -61,12 +61,12 @@ class BatchWrites final : public Publication {
     return !move_.is_finished() || job_.options.fresh;
   }
 
-  Result<boost::json::object> describe() override {
+  Result<TableFacts> describe() override {
     SLUICE_CHECK(move_.check());
     SLUICE_CHECK(endpoints_.check_source());
     SLUICE_CHECK(endpoints_.check_destination());
     SLUICE_TRY(tables_, destination_tables(/*exact=*/false));
-    return boost::json::object{{"name", job_.table}};
+    return TableFacts{.name = job_.table};
   }
 
   Result<void> check_may_fill() override { return check_tables(/*had_attempt=*/false); }

@@ -63,8 +63,8 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
 // Narrows the job to the files of its table. Returns the exit code if the command has ended, as it has after loading several tables.
 Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJob& job, const WorkDirectory& work,
                                                   const AssignedTable& assigned) {
-  if (!assigned.table.is_null()) {
-    read_only_table(job, assigned.table, assigned.list_file);
+  if (assigned.table) {
+    read_only_table(job, *assigned.table, assigned.list_file);
     job.input.directory = assigned.list_file.parent_path();
     return std::nullopt;
   }
@@ -72,8 +72,8 @@ Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJo
   if (job.source.is_spooled) SLUICE_CHECK(spool_input(console, work, job));
   Result<InputTables> tables;
   SLUICE_CHECK(run_with_signals_blocked([&]() -> Result<void> {
-    SLUICE_TRY(const boost::json::value listing, list_input_tables(console, job, work));
-    tables = choose_input_tables(console, job, work, listing);
+    SLUICE_TRY(InputListing listing, list_input_tables(console, job, work));
+    tables = choose_input_tables(console, job, work, std::move(listing));
     return {};
   }));
   if (!tables) {
@@ -92,7 +92,7 @@ Result<std::optional<ExitCode>> settle_copy_input(const Console& console, CopyJo
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   SLUICE_TRY(const AssignedTable assigned, take_assigned_table());
   const config::Environment environment = config::process_environment();
-  const CopyOptions own = assigned.table.is_null() ? options : options_for_table(options, assigned.table);
+  const CopyOptions own = assigned.table ? options_for_table(options, *assigned.table) : options;
   Result<CopyJob> job = make_copy_job(own, environment);
   Result<void> usable = job ? check_move_options(*job) : Result<void>(fail(job.error()));
   if (usable) usable = check_load_options(*job);

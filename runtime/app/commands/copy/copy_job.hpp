@@ -14,11 +14,21 @@
 
 namespace sluice::app {
 
+// The files of an input, by their use.
+struct InputReport {
+  boost::json::object tables{};  // the files of each
+  std::vector<SkippedFile> skipped{};
+
+  [[nodiscard]] boost::json::object to_json() const;
+  // A line for each reason.
+  [[nodiscard]] std::string skipped_text() const;
+};
+
 // What choose_input_tables() or a parent has found out about a job's files.
 struct CopyInput {
-  bool lacks_name = false;            // the job's `table` is a placeholder, unless the input has several tables
-  bool is_named_by_file = false;      // the user has not spelt the name in `options.tables`
-  boost::json::object report{};       // as in InputTables
+  bool lacks_name = false;        // the job's `table` is a placeholder, unless the input has several tables
+  bool is_named_by_file = false;  // the user has not spelt the name in `options.tables`
+  InputReport report{};
   std::filesystem::path directory{};  // of a child; see table_loads.hpp
 };
 

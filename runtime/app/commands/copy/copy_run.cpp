@@ -48,7 +48,7 @@ Result<bool> CopyRun::describe(std::unique_ptr<Publication> publication, const C
 }
 
 Result<Publication::Earlier> CopyRun::resume(const CopyAttempt& earlier, const CopyAttempt& wanted) {
-  SLUICE_TRY(const bool has_work, describe(earlier.load.is_null() ? make_batch_writes(state_) : make_staged_table(state_), earlier));
+  SLUICE_TRY(const bool has_work, describe(earlier.load ? make_staged_table(state_) : make_batch_writes(state_), earlier));
   return has_work ? publication_->resume(wanted) : Result<Publication::Earlier>(Publication::Earlier::kPublished);
 }
 
@@ -58,7 +58,7 @@ Result<void> CopyRun::describe_new(const CopyAttempt& wanted) {
   const bool prefers_batches = job.is_sql_load() && needs_several_commits(job);
   if (job.is_sql_load() && (!prefers_batches || job.options.replace)) {
     SLUICE_CHECK(describe(make_staged_table(state_), wanted));
-    if (!prefers_batches || table_.at("has_rows") != false) return {};
+    if (!prefers_batches || table_.may_have_rows()) return {};
   }
   SLUICE_CHECK(describe(job.file_format.empty() ? make_batch_writes(state_) : make_staged_file(state_), wanted));
   return {};
@@ -116,8 +116,8 @@ Result<void> CopyRun::show_plan() {
     const std::string setting = setting_against_plan(job);
     notes.push_back(fmt::format("With {}, the sink decides the columns and their types.",
                                 setting.empty() ? "--follow" : "--destination-option " + setting));
-    shown = {{"table", table_.at("name")}, {"mode", load_mode(job.options)}, {"columns", json::array()}};
-    text = fmt::format("Plan: load the input into {}.\n", printable(table_.at("name").as_string()));
+    shown = {{"table", table_.name}, {"mode", load_mode(job.options)}, {"columns", json::array()}};
+    text = fmt::format("Plan: load the input into {}.\n", printable(table_.name));
   }
   for (const std::string& note : notes) {
     (shown["notes"].is_array() ? shown["notes"].get_array() : shown["notes"].emplace_array()).emplace_back(note);

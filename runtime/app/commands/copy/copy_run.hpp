@@ -34,7 +34,7 @@ class CopyRun {
   CopyEndpoints endpoints_;
   CopyState state_;
   std::unique_ptr<Publication> publication_;
-  boost::json::object table_;  // as the publication has described it
+  TableFacts table_;  // as the publication has described it
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
 };
 

@@ -17,9 +17,9 @@ Result<DescribedTable> describe_table(const Console& console, CopyJob job, const
   state.attempt = {.run = "copy_listing", .slot = work.slot_name(), .edition = job.request.edition};
   const std::unique_ptr<Publication> publication = job.is_sql_load() ? make_staged_table(state) : make_batch_writes(state);
   std::ignore = publication->adopt();
-  if (job.is_sql_load()) state.attempt.load.as_object()["ledger"] = std::move(ledger);
+  if (job.is_sql_load()) state.attempt.load->ledger = std::move(ledger);
   SLUICE_CHECK(state.configure());
-  SLUICE_TRY(boost::json::object facts, publication->describe());
+  SLUICE_TRY(TableFacts facts, publication->describe());
   return DescribedTable{.facts = std::move(facts), .may_fill = publication->check_may_fill().has_value()};
 }
 

@@ -9,8 +9,8 @@
 namespace sluice::app {
 
 struct DescribedTable {
-  boost::json::value facts{};  // the result of Publication::describe()
-  bool may_fill = false;       // the job's options cover the rows that it has
+  TableFacts facts{};
+  bool may_fill = false;  // the job's options cover the rows that it has
 };
 
 // `job` is the table's own. A SQL sink gets `ledger` as further members of its setting `load.ledger`.

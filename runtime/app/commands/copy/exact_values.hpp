@@ -3,14 +3,14 @@
 #pragma once
 
 #include "runtime/app/commands/copy/address.hpp"
-#include "runtime/app/commands/copy/load_plan.hpp"
+#include "runtime/app/commands/copy/survey.hpp"
+#include "runtime/app/commands/copy/table_facts.hpp"
 
 namespace sluice::app {
 
 // Removes each column `_sluice_original_NAME` from the survey if its values belong into the table's column NAME. Returns those columns.
-[[nodiscard]] boost::json::array take_originals(boost::json::value& survey, const boost::json::value& table);
-// Gives the source's columns the members `form` and `original`; docs/internals/exports.md describes them.
-void plan_exact_values(const boost::json::value& survey, const boost::json::value& table, const boost::json::array& originals,
-                       CopyAddress::Kind destination, LoadPlan& plan);
+[[nodiscard]] std::vector<SurveyedColumn> take_originals(std::vector<SurveyedColumn>& columns, const TableFacts& table);
+// The member `form` of the source's column, or null. docs/internals/exports.md describes it.
+[[nodiscard]] const char* form_of_input(const std::string& input, const ColumnFacts& existing, CopyAddress::Kind destination);
 
 }  // namespace sluice::app

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <span>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -17,7 +18,6 @@
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
-#include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/printable.hpp"
@@ -30,25 +30,6 @@ namespace {
 
 constexpr const char* kInputListFile = "list.json";
 constexpr std::size_t kListedNamesMax = 5;
-
-std::string input_string(const json::value& object, std::string_view member) {
-  const json::value& value = value_field(object, member);
-  return value.is_string() ? std::string(value.get_string()) : "";
-}
-
-bool is_unpacked_input(const json::value& file) {
-  return value_field(file, "is_unpacked") == true;
-}
-
-bool has_unpacked_files(const json::value& table) {
-  return std::ranges::any_of(array_field(table, "files"), is_unpacked_input);
-}
-
-json::array shown_files_of(const json::value& table) {
-  json::array names;
-  for (const json::value& file : array_field(table, "files")) names.push_back(value_field(file, "shown"));
-  return names;
-}
 
 bool is_pattern_or_list(const CopyJob& job) {
   std::error_code ignored;
@@ -71,7 +52,7 @@ Result<bool> has_undivided_attempt(const CopyJob& job, const WorkDirectory& work
   return earlier && earlier->input == digest && !job.options.fresh && !fs::exists(work.path() / kInputListFile, ignored);
 }
 
-Result<json::value> ask_for_input_tables(const Console& console, CopyJob job, const WorkDirectory& work) {
+Result<InputListing> ask_for_input_tables(const Console& console, CopyJob job, const WorkDirectory& work) {
   CopyEndpoints endpoints(job, work);
   CopyState state{.console = console, .job = job, .work = work, .endpoints = endpoints};
   state.attempt = {.run = "copy_listing", .slot = work.slot_name(), .edition = job.request.edition};
@@ -82,12 +63,13 @@ Result<json::value> ask_for_input_tables(const Console& console, CopyJob job, co
   // The source knows a file by its resolved path.
   std::error_code ignored;
   const fs::path directory = fs::weakly_canonical(work.path(), ignored) / "unpacked";
-  SLUICE_TRY(json::value listing, endpoints.act(endpoints.source(), "source", "survey",
-                                                {{"lists_tables", true},
-                                                 {"merges", merges},
-                                                 {"skips_unfinished", selects_files(job.options)},
-                                                 {"unpack_directory", directory.string()}}));
-  if (const json::value& problem = value_field(listing, "problem"); !problem.is_null()) return fail(survey_failure(job.options, problem));
+  SLUICE_TRY(const json::value response, endpoints.act(endpoints.source(), "source", "survey",
+                                                       {{"lists_tables", true},
+                                                        {"merges", merges},
+                                                        {"skips_unfinished", selects_files(job.options)},
+                                                        {"unpack_directory", directory.string()}}));
+  InputListing listing = parsed_as<InputListing>(response);
+  if (listing.problem) return fail(survey_failure(job.options, *listing.problem));
   return listing;
 }
 
@@ -98,85 +80,76 @@ std::string comparable_table_name(const std::string& name) {
 }
 
 // Tables whose names collide are named after the path of their first file, and then numbered.
-void name_input_tables(const CopyJob& job, json::array& tables) {
+void name_input_tables(const CopyJob& job, std::vector<InputTable>& tables) {
   std::map<std::string, int> uses;
-  for (const json::value& table : tables) ++uses[comparable_table_name(input_table_name(input_string(table, "name"), job))];
+  for (const InputTable& table : tables) ++uses[comparable_table_name(input_table_name(table.name, job))];
   std::set<std::string> taken;
-  for (json::value& table : tables) {
-    std::string base = input_string(table, "name");
+  for (InputTable& table : tables) {
+    std::string base = table.name;
     if (uses[comparable_table_name(input_table_name(base, job))] > 1) {
       base.clear();
-      for (const fs::path& part : fs::path(input_string(array_field(table, "files").front(), "shown")))
-        base += (base.empty() ? "" : "_") + without_input_extension(part);
+      for (const fs::path& part : fs::path(table.files.front().shown)) base += (base.empty() ? "" : "_") + without_input_extension(part);
     }
     std::string name = input_table_name(base, job);
     for (int number = 2; !taken.insert(comparable_table_name(name)).second; ++number)
       name = input_table_name(fmt::format("{}_{}", base, number), job);
-    table.as_object()["name"] = name;
-    table.as_object()["is_named_by_file"] = true;
+    table.name = name;
+    table.is_named_by_file = true;
   }
 }
 
 // A table is also known by the name of its only file or sheet.
-const json::value* find_input_table(const json::array& tables, const std::string& name) {
+const InputTable* find_input_table(const std::vector<InputTable>& tables, const std::string& name) {
   const std::string wanted = comparable_table_name(name);
   for (const bool by_file : {false, true}) {
-    for (const json::value& table : tables) {
-      const json::array& files = array_field(table, "files");
-      if (by_file && files.size() > 1) continue;
-      if (comparable_table_name(by_file ? input_string(files.front(), "shown") : input_string(table, "name")) == wanted) return &table;
+    for (const InputTable& table : tables) {
+      if (by_file && table.files.size() > 1) continue;
+      if (comparable_table_name(by_file ? table.files.front().shown : table.name) == wanted) return &table;
     }
   }
   return nullptr;
 }
 
 // The tables that --table selects, with the user's spelling. Empty if one is unknown.
-std::vector<json::value> selected_input_tables(const CopyJob& job, const json::array& tables) {
-  std::vector<json::value> selected;
-  std::set<const json::value*> seen;
+std::vector<InputTable> selected_input_tables(const CopyJob& job, const std::vector<InputTable>& tables) {
+  std::vector<InputTable> selected;
+  std::set<const InputTable*> seen;
   for (const std::string& given : job.options.tables) {
     const std::size_t dot = job.destination.kind == CopyAddress::Kind::kPostgres ? given.find('.') : std::string::npos;
-    const json::value* const whole = find_input_table(tables, given);
-    const json::value* const table = whole == nullptr && dot != std::string::npos ? find_input_table(tables, given.substr(dot + 1)) : whole;
+    const InputTable* const whole = find_input_table(tables, given);
+    const InputTable* const table = whole == nullptr && dot != std::string::npos ? find_input_table(tables, given.substr(dot + 1)) : whole;
     if (table == nullptr) return {};
     if (!seen.insert(table).second) continue;
-    json::object& entry = selected.emplace_back(*table).as_object();
+    InputTable& entry = selected.emplace_back(*table);
     if (whole != nullptr && given.find_first_of("./") != std::string::npos) continue;
-    entry["name"] = given;
-    entry["is_named_by_file"] = false;
+    entry.name = given;
+    entry.is_named_by_file = false;
   }
   return selected;
 }
 
-json::array names_of_tables(const std::vector<json::value>& tables) {
-  json::array names;
-  for (const json::value& table : tables) names.push_back(table.at("name"));
-  return names;
-}
-
 // --type and --key apply to the tables that have the column. If none has it, each load reports that.
-void divide_column_options(const CopyOptions& options, std::vector<json::value>& tables) {
-  const auto has_column = [](const json::value& table, const std::string& name) {
-    const auto columns = json::value_to<std::vector<std::string>>(table.at("columns"));
-    const auto matches = match_column_names({name}, columns);
-    return columns.empty() || !matches || matches->front().has_value();
+void divide_column_options(const CopyOptions& options, std::vector<InputTable>& tables) {
+  const auto has_column = [](const InputTable& table, const std::string& name) {
+    const auto matches = match_column_names({name}, table.columns);
+    return table.columns.empty() || !matches || matches->front().has_value();
   };
-  const auto applies = [&](const json::value& table, const std::string& name) {
-    return has_column(table, name) || std::ranges::none_of(tables, [&](const json::value& other) { return has_column(other, name); });
+  const auto applies = [&](const InputTable& table, const std::string& name) {
+    return has_column(table, name) || std::ranges::none_of(tables, [&](const InputTable& other) { return has_column(other, name); });
   };
-  for (json::value& table : tables) {
-    json::array types;
+  for (InputTable& table : tables) {
+    std::vector<std::string> types;
     for (const std::string& type : options.types) {
       if (applies(table, type.substr(0, type.rfind('=')))) types.emplace_back(type);
     }
     const bool has_key = std::ranges::all_of(options.key, [&](const std::string& name) { return applies(table, name); });
-    table.as_object()["types"] = std::move(types);
-    table.as_object()["key"] = has_key ? json::value_from(options.key) : json::array();
+    table.types = std::move(types);
+    table.key = has_key ? options.key : std::vector<std::string>();
   }
 }
 
 // The destination is one file, or a --destination-option names the table.
-Result<void> check_destinations_differ(const CopyJob& job, const std::vector<json::value>& tables) {
+Result<void> check_destinations_differ(const CopyJob& job, const std::vector<InputTable>& tables) {
   const config::Environment environment = config::process_environment();
   SLUICE_TRY(const CopyJob first, make_copy_job(options_for_table(job.options, tables[0]), environment));
   SLUICE_TRY(const CopyJob second, make_copy_job(options_for_table(job.options, tables[1]), environment));
@@ -188,30 +161,28 @@ Result<void> check_destinations_differ(const CopyJob& job, const std::vector<jso
 
 class InputChoice {
  public:
-  InputChoice(const Console& console, CopyJob& job, const WorkDirectory& work, const json::value& listing)
-      : console_(console), job_(job), work_(work), all_(array_field(listing, "tables")) {
+  InputChoice(const Console& console, CopyJob& job, const WorkDirectory& work, InputListing listing)
+      : console_(console), job_(job), work_(work), all_(std::move(listing.tables)), report_{.skipped = std::move(listing.skipped)} {
     name_input_tables(job_, all_);
-    for (json::value& table : all_) {
-      table.as_object()["source_path"] = job_.source.path;
-      if (table.at("is_hidden") != true) visible_.push_back(table);
+    for (InputTable& table : all_) {
+      table.source_path = job_.source.path;
+      if (!table.is_hidden) visible_.push_back(table);
     }
-    for (const json::value& file : array_field(listing, "skipped")) skip(input_string(file, "shown"), input_string(file, "reason"));
   }
 
   Result<InputTables> choose() && {
-    std::vector<json::value> chosen = all_.size() > 1 ? selected_input_tables(job_, all_) : std::vector<json::value>();
+    std::vector<InputTable> chosen = all_.size() > 1 ? selected_input_tables(job_, all_) : std::vector<InputTable>();
     const bool is_selected = !chosen.empty();
     if (!is_selected) {
       SLUICE_TRY(chosen, unselected());
     }
-    for (const json::value& table : all_) {
-      const auto is_same = [&](const json::value& other) { return other.at("files").at(0) == table.at("files").at(0); };
-      if (is_selected ? std::ranges::any_of(chosen, is_same) : table.at("is_hidden") != true) continue;
-      for (const json::value& file : array_field(table, "files"))
-        skip(input_string(file, "shown"),
-             is_selected ? "--table does not select it" : "the sheet is hidden, and --table does not select it");
+    for (const InputTable& table : all_) {
+      const auto is_same = [&](const InputTable& other) { return other.files.front().path == table.files.front().path; };
+      if (is_selected ? std::ranges::any_of(chosen, is_same) : !table.is_hidden) continue;
+      const char* const reason = is_selected ? "--table does not select it" : "the sheet is hidden, and --table does not select it";
+      for (const InputFile& file : table.files) report_.skipped.push_back({file.shown, reason});
     }
-    if (chosen.empty() && !skipped_.empty())
+    if (chosen.empty() && !report_.skipped.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
     SLUICE_TRY(const bool keeps_name, keeps_earlier_table(console_, job_, work_, chosen));
     // After a partial failure, the user may have removed all tables but one, which has been loaded under its own name.
@@ -224,65 +195,60 @@ class InputChoice {
   }
 
  private:
-  void skip(const std::string& file, const std::string& reason) { skipped_.push_back(json::object{{"file", file}, {"reason", reason}}); }
-
   [[nodiscard]] std::string skipped_text(char separator) const {
-    std::string text = skipped_files_text({{"skipped", skipped_}});
+    std::string text = report_.skipped_text();
     text.pop_back();
     std::ranges::replace(text, '\n', separator);
     return text;
   }
 
   // A user who picks the files and names their table or output file has decided, but a typing error must not merge a directory.
-  [[nodiscard]] Result<std::vector<json::value>> unselected() const {
+  [[nodiscard]] Result<std::vector<InputTable>> unselected() const {
     const std::vector<std::string>& given = job_.options.tables;
     const bool joins_files = !job_.file_format.empty() && is_pattern_or_list(job_) && std::ranges::none_of(visible_, has_unpacked_files);
     if ((given.empty() && !joins_files) || visible_.size() <= 1) return visible_;
     if (given.size() > 1 || !is_pattern_or_list(job_) || std::ranges::any_of(visible_, has_unpacked_files)) {
       return fail(Error(Errc::kInvalidArgument, fmt::format("{} has several tables, and --table {} does not select among them",
                                                             job_.source.shown, fmt::join(given, " --table ")))
-                      .with("its tables", fmt::to_string(fmt::join(
-                                              json::value_to<std::vector<std::string>>(json::value(names_of_tables(visible_))), ", ")))
+                      .with("its tables", fmt::to_string(fmt::join(names_of_tables(visible_), ", ")))
                       .with("hint", "Pass their names, or add --one-table to load all files into one table."));
     }
-    json::value merged = visible_.front();
-    json::array& files = merged.at("files").emplace_array();
-    for (const json::value& table : visible_)
-      files.insert(files.end(), array_field(table, "files").begin(), array_field(table, "files").end());
+    InputTable merged = visible_.front();
+    merged.files.clear();
+    for (const InputTable& table : visible_) merged.files.insert(merged.files.end(), table.files.begin(), table.files.end());
     return std::vector{merged};
   }
 
-  Result<InputTables> several(std::vector<json::value> tables) {
+  Result<InputTables> several(std::vector<InputTable> tables) {
     if (tables.size() > 1) SLUICE_CHECK(check_destinations_differ(job_, tables));
     divide_column_options(job_.options, tables);
-    json::object files;
     Table text({"TABLE", "FILES"});
-    for (const json::value& table : tables) {
-      files[table.at("name").as_string()] = shown_files_of(table);
-      text.add({text_field(table, "name"), printable(listed_names(shown_files_of(table)))});
+    for (const InputTable& table : tables) {
+      report_.tables[table.name] = as_json(shown_files_of(table));
+      text.add({printable(table.name), printable(listed_names(shown_files_of(table)))});
     }
-    const json::object report{{"tables", files}, {"skipped", skipped_}};
     show(fmt::format("Plan: load {} from {}.\n{}{}", counted_noun(tables.size(), "table"), printable(job_.source.shown), text.text(),
-                     skipped_files_text(report)));
-    return InputTables{std::move(tables), report};
+                     report_.skipped_text()));
+    return InputTables{std::move(tables), report_};
   }
 
-  Result<void> load_here(json::value& table, bool is_selected) {
+  Result<void> load_here(InputTable& table, bool is_selected) {
     if (is_selected) {
       const CopyAddress source = job_.source;
       SLUICE_TRY(job_, make_copy_job(options_for_table(job_.options, table), config::process_environment()));
       job_.source = source;
     } else {
-      table.as_object()["is_named_by_file"] = false;
+      table.is_named_by_file = false;
     }
-    if (is_selected || !skipped_.empty() || has_unpacked_files(table)) {
-      SLUICE_CHECK(files::write_atomically(work_.path() / kInputListFile, json::serialize(table), 0600));
+    if (is_selected || !report_.skipped.empty() || has_unpacked_files(table)) {
+      SLUICE_CHECK(files::write_atomically(work_.path() / kInputListFile, json::serialize(as_json(table)), 0600));
       read_only_table(job_, table, work_.path() / kInputListFile);
     }
-    const json::array files = shown_files_of(table);
-    job_.input.report = {{"tables", json::object{{job_.table, files}}}, {"skipped", skipped_}};
-    if (files.size() > 1 || !skipped_.empty() || has_unpacked_files(table))
-      show(fmt::format("The rows come from {}.\n{}", printable(listed_names(files)), skipped_files_text(job_.input.report)));
+    const std::vector<std::string> files = shown_files_of(table);
+    report_.tables[job_.table] = as_json(files);
+    job_.input.report = report_;
+    if (files.size() > 1 || !report_.skipped.empty() || has_unpacked_files(table))
+      show(fmt::format("The rows come from {}.\n{}", printable(listed_names(files)), report_.skipped_text()));
     return {};
   }
 
@@ -293,64 +259,86 @@ class InputChoice {
   const Console& console_;
   CopyJob& job_;
   const WorkDirectory& work_;
-  json::array all_;
-  std::vector<json::value> visible_;
-  json::array skipped_;
+  std::vector<InputTable> all_;
+  std::vector<InputTable> visible_;
+  InputReport report_;
 };
 
 }  // namespace
 
-Result<json::value> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {
-  if (!may_hold_several_tables(job)) return json::value();
+Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {
+  if (!may_hold_several_tables(job)) return InputListing();
   // This also refuses the files that the source would pass over.
   SLUICE_TRY(const std::string digest, job.paths.empty() ? Result<std::string>("") : digest_of_input(job));
   SLUICE_TRY(const bool resumes, has_undivided_attempt(job, work, digest));
-  return resumes ? Result<json::value>() : ask_for_input_tables(console, job, work);
+  return resumes ? Result<InputListing>() : ask_for_input_tables(console, job, work);
 }
 
-Result<InputTables> choose_input_tables(const Console& console, CopyJob& job, const WorkDirectory& work, const json::value& listing) {
-  return InputChoice(console, job, work, listing).choose();
+Result<InputTables> choose_input_tables(const Console& console, CopyJob& job, const WorkDirectory& work, InputListing listing) {
+  return InputChoice(console, job, work, std::move(listing)).choose();
 }
 
-CopyOptions options_for_table(CopyOptions options, const json::value& table) {
-  options.tables = {input_string(table, "name")};
-  if (const json::value& types = value_field(table, "types"); types.is_array())
-    options.types = json::value_to<std::vector<std::string>>(types);
-  if (const json::value& key = value_field(table, "key"); key.is_array()) options.key = json::value_to<std::vector<std::string>>(key);
+CopyOptions options_for_table(CopyOptions options, const InputTable& table) {
+  options.tables = {table.name};
+  options.types = table.types.value_or(options.types);
+  options.key = table.key.value_or(options.key);
   return options;
 }
 
-std::vector<std::string> paths_of_table(const json::value& table) {
+std::vector<std::string> paths_of_table(const InputTable& table) {
   std::vector<std::string> paths;
-  for (const json::value& file : array_field(table, "files")) paths.push_back(percent_decoded(input_string(file, "path")));
+  paths.reserve(table.files.size());
+  for (const InputFile& file : table.files) paths.push_back(percent_decoded(file.path));
   return paths;
 }
 
-void read_only_table(CopyJob& job, const json::value& table, const fs::path& list_file) {
+void read_only_table(CopyJob& job, const InputTable& table, const fs::path& list_file) {
   json::object& settings = job.request.source.plugin_config;
   settings["list_file"] = config_literal(list_file.string());
-  job.input.is_named_by_file = value_field(table, "is_named_by_file") == true;
+  job.input.is_named_by_file = table.is_named_by_file;
   if (job.source.kind != CopyAddress::Kind::kLocal) return;
-  job.source.path = input_string(table, "source_path");
+  job.source.path = table.source_path;
   job.paths = paths_of_table(table);
-  const json::array& files = array_field(table, "files");
-  const auto* const unpacked = std::ranges::find_if(files, is_unpacked_input);
+  const std::vector<InputFile>& files = table.files;
+  const auto unpacked = std::ranges::find_if(files, &InputFile::is_unpacked);
   if (unpacked == files.end()) return;
-  json::array& patterns = std::ranges::all_of(files, is_unpacked_input) ? settings["paths"].emplace_array() : settings["paths"].as_array();
-  const fs::path directory = fs::path(percent_decoded(input_string(*unpacked, "path"))).parent_path();
+  json::array& patterns =
+      std::ranges::all_of(files, &InputFile::is_unpacked) ? settings["paths"].emplace_array() : settings["paths"].as_array();
+  const fs::path directory = fs::path(percent_decoded(unpacked->path)).parent_path();
   patterns.emplace_back(config_literal(literal_pattern(directory.string()) + "/*"));
 }
 
-std::string listed_names(const json::array& names) {
-  std::vector<std::string_view> shown;
-  for (std::size_t i = 0; i < std::min(names.size(), kListedNamesMax); ++i) shown.emplace_back(names[i].as_string());
+bool has_unpacked_files(const InputTable& table) {
+  return std::ranges::any_of(table.files, &InputFile::is_unpacked);
+}
+
+std::vector<std::string> shown_files_of(const InputTable& table) {
+  std::vector<std::string> names(table.files.size());
+  std::ranges::transform(table.files, names.begin(), &InputFile::shown);
+  return names;
+}
+
+std::vector<std::string> names_of_tables(const std::vector<InputTable>& tables) {
+  std::vector<std::string> names(tables.size());
+  std::ranges::transform(tables, names.begin(), &InputTable::name);
+  return names;
+}
+
+std::string listed_names(const std::vector<std::string>& names) {
+  const std::span shown(names.data(), std::min(names.size(), kListedNamesMax));
   return fmt::format("{}{}", fmt::join(shown, ", "),
                      names.size() > shown.size() ? fmt::format(" and {} more", names.size() - shown.size()) : "");
 }
 
-std::string skipped_files_text(const json::object& report) {
-  std::map<std::string, json::array> by_reason;
-  for (const json::value& file : report.at("skipped").as_array()) by_reason[input_string(file, "reason")].push_back(file.at("file"));
+json::object InputReport::to_json() const {
+  json::array files;
+  for (const SkippedFile& file : skipped) files.emplace_back(json::object{{"file", file.shown}, {"reason", file.reason}});
+  return {{"tables", tables}, {"skipped", std::move(files)}};
+}
+
+std::string InputReport::skipped_text() const {
+  std::map<std::string, std::vector<std::string>> by_reason;
+  for (const SkippedFile& file : skipped) by_reason[file.reason].push_back(file.shown);
   std::string text;
   for (const auto& [reason, files] : by_reason) text += printable(fmt::format("Skipped {}: {}.", listed_names(files), reason)) + '\n';
   return text;

@@ -5,36 +5,33 @@
 #include <string>
 #include <vector>
 
-#include <boost/json/object.hpp>
-#include <boost/json/value.hpp>
-
 #include "runtime/app/commands/copy/copy_job.hpp"
 
 namespace sluice::app {
 
 struct InputTables {
-  // Each is the source's `list_file`, with `name`, `files`, and the options that apply to the table.
-  std::vector<boost::json::value> several{};
-  boost::json::object report{};  // `tables` with the files of each, and the `skipped` files
+  std::vector<InputTable> several{};
+  InputReport report{};
 };
 
-// Asks the source for the tables of its input, which it unpacks into the work directory. Null if the input can only be one table.
-[[nodiscard]] Result<boost::json::value> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work);
+// Asks the source for the tables of its input, which it unpacks into the work directory. Empty if the input can only be one table.
+[[nodiscard]] Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work);
 // Selects among those tables, and prints the choice. If there is one, `job` becomes its load and `several` is empty.
 // Errc::kInvalidArgument is a usage error.
 [[nodiscard]] Result<InputTables> choose_input_tables(const Console& console, CopyJob& job, const WorkDirectory& work,
-                                                      const boost::json::value& listing);
+                                                      InputListing listing);
 
 // The options of the ordinary load of one table.
-[[nodiscard]] CopyOptions options_for_table(CopyOptions options, const boost::json::value& table);
+[[nodiscard]] CopyOptions options_for_table(CopyOptions options, const InputTable& table);
 // Makes the job read only the table's files. `list_file` holds `table`.
-void read_only_table(CopyJob& job, const boost::json::value& table, const std::filesystem::path& list_file);
+void read_only_table(CopyJob& job, const InputTable& table, const std::filesystem::path& list_file);
 // The paths of a local table's files.
-[[nodiscard]] std::vector<std::string> paths_of_table(const boost::json::value& table);
+[[nodiscard]] std::vector<std::string> paths_of_table(const InputTable& table);
 
-// "a.csv, b.csv and 3 more", for an array of names.
-[[nodiscard]] std::string listed_names(const boost::json::array& names);
-// A line for each reason that a report has for skipping files.
-[[nodiscard]] std::string skipped_files_text(const boost::json::object& report);
+[[nodiscard]] bool has_unpacked_files(const InputTable& table);
+[[nodiscard]] std::vector<std::string> shown_files_of(const InputTable& table);
+[[nodiscard]] std::vector<std::string> names_of_tables(const std::vector<InputTable>& tables);
+// "a.csv, b.csv and 3 more"
+[[nodiscard]] std::string listed_names(const std::vector<std::string>& names);
 
 }  // namespace sluice::app

@@ -63,13 +63,13 @@ std::string source_digest(const CopyJob& job) {
 }
 
 // Whether the table has files from the SOURCE of `whole`. `ledger` has further questions for the sink.
-Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, const WorkDirectory& work, const json::value& table,
+Result<bool> has_files_of_source(const Console& console, const CopyJob& whole, const WorkDirectory& work, const InputTable& table,
                                  json::object ledger = {}) {
   SLUICE_TRY(CopyJob job, make_copy_job(options_for_table(whole.options, table), config::process_environment()));
   job.input.is_named_by_file = true;
   ledger["source"] = source_digest(whole);
   SLUICE_TRY(const DescribedTable described, describe_table(console, std::move(job), work, std::move(ledger)));
-  return value_field(described.facts, "exists") == true && number_or_zero(value_field(described.facts, "known"), "files") > 0;
+  return described.facts.has_ledger_entries();
 }
 
 using PathsByTable = std::map<std::string, std::set<std::string>>;
@@ -99,10 +99,10 @@ bool has_path_of(const std::set<std::string>& paths, const fs::path& file) {
   return false;
 }
 
-bool has_any_file(const json::value& table, const std::set<std::string>& paths) {
-  return std::ranges::any_of(array_field(table, "files"), [&](const json::value& file) {
+bool has_any_file(const InputTable& table, const std::set<std::string>& paths) {
+  return std::ranges::any_of(table.files, [&](const InputFile& file) {
     std::error_code ignored;
-    const fs::path name = text_field(file, "name");
+    const fs::path name = file.name;
     const fs::path resolved = fs::weakly_canonical(name, ignored);
     return has_path_of(paths, name) || (resolved != name && has_path_of(paths, resolved));
   });
@@ -111,12 +111,12 @@ bool has_any_file(const json::value& table, const std::set<std::string>& paths) 
 // A table is named after the words that its files share, so orders_2.csv shortens the name that orders_1.csv has given. A table whose
 // files have all moved to done/ would get that name. `names` has today's name of each table.
 Result<void> restore_table_names(const Console& console, const CopyJob& job, const WorkDirectory& work, PathsByTable earlier,
-                                 std::vector<std::string> names, std::vector<json::value>& tables) {
+                                 std::vector<std::string> names, std::vector<InputTable>& tables) {
   std::ranges::transform(names, names.begin(), name_in_lower_case);
   std::erase_if(earlier, [&](const auto& known) { return std::ranges::count(names, name_in_lower_case(known.first)) > 0; });
   for (std::size_t i = 0; i < tables.size(); ++i) {
     for (auto known = earlier.begin(); known != earlier.end(); ++known) {
-      const auto has_its_files = [&](const json::value& table) { return has_any_file(table, known->second); };
+      const auto has_its_files = [&](const InputTable& table) { return has_any_file(table, known->second); };
       if (!has_its_files(tables[i])) continue;
       if (!name_in_lower_case(known->first).starts_with(names[i])) {
         // The user may have loaded the whole directory into a table of another name.
@@ -124,9 +124,9 @@ Result<void> restore_table_names(const Console& console, const CopyJob& job, con
         SLUICE_TRY(const bool is_in_use, has_files_of_source(console, job, work, tables[i]));
         if (is_in_use) continue;
       }
-      SLUICE_TRY(const bool exists, has_files_of_source(console, job, work, json::object{{"name", known->first}}));
+      SLUICE_TRY(const bool exists, has_files_of_source(console, job, work, InputTable{.name = known->first}));
       if (!exists) continue;
-      tables[i].at("name") = known->first;
+      tables[i].name = known->first;
       earlier.erase(known);
       break;
     }
@@ -139,26 +139,20 @@ bool was_several_tables(const PathsByTable& earlier) {
   return earlier.size() > 1 && !std::next(earlier.begin())->second.contains(*earlier.begin()->second.begin());
 }
 
-std::string selection_names(const json::value& selection, std::string_view member) {
-  return fmt::to_string(fmt::join(json::value_to<std::vector<std::string>>(json::value(array_field(selection, member))), ", "));
-}
-
 }  // namespace
 
-bool has_known_files(const CopyOptions& options, const json::value& table) {
-  return number_or_zero(value_field(table, "known"), "files") > 0 && value_field(table, "exists") == true &&
-         (value_field(table, "has_rows") != false || options.round == kLaterRound);
+bool has_known_files(const CopyOptions& options, const TableFacts& table) {
+  return table.has_ledger_entries() && (table.may_have_rows() || options.round == kLaterRound);
 }
 
-Result<void> check_ledger(const CopyOptions& options, const json::value& table) {
-  if (!selects_files(options) || !value_field(table, "known").is_null()) return {};
+Result<void> check_ledger(const CopyOptions& options, const TableFacts& table) {
+  if (!selects_files(options) || table.known) return {};
   return fail(copy_failure("destination", kNoLedgerCause, "this user may not use the table sluice_load_files, which lists the loaded files",
                            "Let a user who may create tables run one load, and then grant SELECT, INSERT and DELETE on that table."));
 }
 
-json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const json::value& state) {
-  const json::value& stored = value_field(state, "ledger");
-  json::object setting = stored.is_object() ? stored.get_object() : json::object();
+json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const StagedLoad& load) {
+  json::object setting = load.ledger.value_or(json::object());
   setting["directory"] = work.path().string();
   // A dry run must not create the ledger.
   setting["is_required"] = selects_files(options) && !options.dry_run;
@@ -168,36 +162,35 @@ json::object ledger_setting(const CopyOptions& options, const WorkDirectory& wor
   return setting;
 }
 
-Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work, std::vector<json::value>& tables) {
+Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work, std::vector<InputTable>& tables) {
   const CopyOptions& options = job.options;
-  const auto is_own = [&](const json::value& table) { return table.at("name") == json::value(job.table); };
+  const auto is_own = [&](const InputTable& table) { return table.name == job.table; };
   if (!options.new_files || !options.tables.empty() || options.one_table || tables.empty() || std::ranges::any_of(tables, is_own))
     return false;
   std::vector<std::string> today;
-  for (const json::value& table : tables) {
+  for (const InputTable& table : tables) {
     SLUICE_TRY(const CopyJob own, make_copy_job(options_for_table(options, table), config::process_environment()));
     today.push_back(own.table);
   }
   const json::object question{{"lists_others", true}, {"source_tables", today.size() > 1 ? json::value_from(today) : json::array()}};
-  SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, json::object{{"name", job.table}}, question));
+  SLUICE_TRY(const bool is_one_table, has_files_of_source(console, job, work, InputTable{.name = job.table}, question));
   if (!is_one_table) {
     const PathsByTable earlier = files_of_other_tables(work);
     SLUICE_CHECK(restore_table_names(console, job, work, earlier, std::move(today), tables));
     if (tables.size() > 1) return false;
-    const json::value evidence = was_several_tables(earlier) ? json::value(json::object{{"name", earlier.begin()->first}}) : nullptr;
-    SLUICE_TRY(const bool has_siblings, evidence.is_null() ? Result<bool>(false) : has_files_of_source(console, job, work, evidence));
+    SLUICE_TRY(const bool has_siblings, was_several_tables(earlier)
+                                            ? has_files_of_source(console, job, work, InputTable{.name = earlier.begin()->first})
+                                            : Result<bool>(false));
     return has_siblings ? Result<bool>(true) : has_files_of_source(console, job, work, tables.front());
   }
   if (tables.size() == 1) return false;
-  json::array names;
-  for (const json::value& table : tables) names.push_back(table.at("name"));
   return fail(copy_failure("source", "",
                            fmt::format("{} now holds several tables ({}), but its earlier files are in table {}", job.source.shown,
-                                       listed_names(names), job.table),
+                                       listed_names(names_of_tables(tables)), job.table),
                            "Pass --one-table to add all files to it. Or drop or rename it, and each table gets all its files."));
 }
 
-json::value prepare_selection(const CopyJob& job, const fs::path& work, const json::value& table) {
+json::value prepare_selection(const CopyJob& job, const fs::path& work, const TableFacts& table) {
   const CopyOptions& options = job.options;
   if (!job.is_sql_load() && options.file_column.empty()) return nullptr;
   std::error_code reported_by_survey;
@@ -236,19 +229,20 @@ Result<void> check_selection_unchanged(const fs::path& work) {
   return {};
 }
 
-std::string repetition_warning(const CopyOptions& options, const json::value& selection) {
-  const std::size_t named = array_field(selection, "repeated").size();
+std::string repetition_warning(const CopyOptions& options, const SelectedFiles& selection) {
+  const std::size_t named = selection.repeated.size();
   if (named == 0 || !options.append) return "";
-  const std::uint64_t more = number_or_zero(selection, "known") - named;
+  const std::uint64_t more = selection.known - named;
   return fmt::format("the table already had the rows of {}{}, and gets them again; --new-files skips such files",
-                     selection_names(selection, "repeated"), more > 0 ? fmt::format(" and {} more", more) : "");
+                     fmt::join(selection.repeated, ", "), more > 0 ? fmt::format(" and {} more", more) : "");
 }
 
-std::string selection_summary(const json::value& selection) {
-  const std::uint64_t skipped = number_or_zero(selection, "known");
+std::string selection_summary(const SelectedFiles& selection) {
+  const std::uint64_t skipped = selection.known;
   std::string text = skipped == 0 ? "" : fmt::format(" Skipped {} that the table has already.", counted_noun(skipped, "file"));
-  if (const std::string names = selection_names(selection, "unfinished"); !names.empty())
-    text += fmt::format(" The last row of {} is still being written, and is left for the next load.", names);
+  if (!selection.unfinished.empty())
+    text +=
+        fmt::format(" The last row of {} is still being written, and is left for the next load.", fmt::join(selection.unfinished, ", "));
   return text;
 }
 

@@ -12,31 +12,29 @@
 
 namespace sluice::app {
 
-// Each `table` is the result of the step `describe`.
 // Whether the table still has the files that the ledger names. An empty table has lost them, except to a running --follow.
-[[nodiscard]] bool has_known_files(const CopyOptions& options, const boost::json::value& table);
+[[nodiscard]] bool has_known_files(const CopyOptions& options, const TableFacts& table);
 // Fails if the load must skip known files, and the user may not use the ledger.
-[[nodiscard]] Result<void> check_ledger(const CopyOptions& options, const boost::json::value& table);
-// The member `ledger` of the sink's setting `load`. It takes what a load's `state` has stored.
-[[nodiscard]] boost::json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const boost::json::value& state);
+[[nodiscard]] Result<void> check_ledger(const CopyOptions& options, const TableFacts& table);
+// The member `ledger` of the sink's setting `load`.
+[[nodiscard]] boost::json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const StagedLoad& load);
 
 // A directory has one table or several, depending on today's files, but a load that skips files must use the tables of its earlier ones.
 // Gives a table its earlier name if further files have shortened it, or if its files have moved.
 // Returns whether the only one of `tables` is named after its files instead of the directory. Fails if the directory's has become several.
 [[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
-                                               std::vector<boost::json::value>& tables);
+                                               std::vector<InputTable>& tables);
 
 // Deletes the list of an earlier survey, and returns the argument `files` for the next. It is null if the copy needs no list.
-[[nodiscard]] boost::json::value prepare_selection(const CopyJob& job, const std::filesystem::path& work, const boost::json::value& table);
+[[nodiscard]] boost::json::value prepare_selection(const CopyJob& job, const std::filesystem::path& work, const TableFacts& table);
 // The member `inputs` of the source's plan, from the survey's list.
 [[nodiscard]] Result<boost::json::value> selected_inputs(const std::filesystem::path& work);
 // Fails if a local file on that list has changed since the survey.
 [[nodiscard]] Result<void> check_selection_unchanged(const std::filesystem::path& work);
 
-// Each `selection` is that member of the survey's result.
 // Empty unless an append adds a file that the table has.
-[[nodiscard]] std::string repetition_warning(const CopyOptions& options, const boost::json::value& selection);
+[[nodiscard]] std::string repetition_warning(const CopyOptions& options, const SelectedFiles& selection);
 // Sentences about the skipped and the unfinished files, each after a space.
-[[nodiscard]] std::string selection_summary(const boost::json::value& selection);
+[[nodiscard]] std::string selection_summary(const SelectedFiles& selection);
 
 }  // namespace sluice::app

@@ -177,7 +177,7 @@ class LoadLoop {
       waits = waits || has_rest;
       if (number_or_zero(each.value(), "rows") == 0 && (has_rest || !array_field(each.value(), "held").empty())) has_empty_load = true;
       for (const json::value& held : array_field(each.value(), "held"))
-        problems.push_back(survey_failure(options_for_round(job_.options, round_), held));
+        problems.push_back(survey_failure(options_for_round(job_.options, round_), parsed_as<SurveyProblem>(held)));
     }
     show_problems(problems);
     // A replace is due until every table has rows.

@@ -3,25 +3,32 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include <boost/json/object.hpp>
 
+#include "runtime/app/commands/copy/address.hpp"
 #include "runtime/app/commands/copy/copy.hpp"
+#include "runtime/app/commands/copy/survey.hpp"
+#include "runtime/app/commands/copy/table_facts.hpp"
 
 namespace sluice::app {
 
 // docs/internals/copy.md describes the JSON.
 struct LoadPlan {
-  boost::json::object source{};       // the survey's result, with the final `name` and `type` of each column
-  boost::json::object load{};         // the `mode`, `key` and `columns` of the sink's setting `load`
-  boost::json::object shown{};        // for --json
-  std::string text{};                 // for the terminal
-  boost::json::array text_columns{};  // the input has text for them, and Sluice has guessed another type
-  boost::json::value selection{};     // what the survey says about the files, if it has listed them
+  boost::json::object source{};  // the survey's result, with the final `name` and `type` of each column
+  boost::json::object load{};    // the `mode`, `key` and `columns` of the sink's setting `load`
+  boost::json::object shown{};   // for --json
+  std::string text{};            // for the terminal
+  std::uint64_t rows = 0;
+  bool has_columns = false;  // otherwise the input is not a table
+  bool is_sparse = false;
+  std::vector<std::string> text_columns{};   // the input has text for them, and Sluice has guessed another type
+  std::optional<SelectedFiles> selection{};  // if the survey has listed the files
 };
 
-// `survey` is the result of the source's action. `table` is that of the step `describe`, or has only `name` if the sink has no such step.
-[[nodiscard]] Result<LoadPlan> plan_load(const CopyOptions& options, boost::json::object survey, const boost::json::object& table);
+[[nodiscard]] Result<LoadPlan> plan_load(const CopyOptions& options, Survey survey, const TableFacts& table, CopyAddress::Kind destination);
 
 }  // namespace sluice::app

@@ -9,10 +9,8 @@
 
 namespace sluice::app {
 
-// Reads all input. `table` is as for plan_load(). The plan has no columns if the input is not a table.
-[[nodiscard]] Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEndpoints& endpoints,
-                                            const boost::json::object& table);
-[[nodiscard]] bool has_columns(const LoadPlan& plan);
+// Reads all input.
+[[nodiscard]] Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEndpoints& endpoints, const TableFacts& table);
 // Prints a plan that has columns, writes the source's `plan_file`, and notes both in `attempt`.
 [[nodiscard]] Result<void> adopt_plan(const Console& console, const CopyOptions& options, const WorkDirectory& work, const LoadPlan& plan,
                                       CopyAttempt& attempt);

@@ -51,8 +51,8 @@ class Publication {
 
   // Adds this publication's state to the attempt, before the ends are configured. Returns false if only the cleanup remains.
   [[nodiscard]] virtual bool adopt() = 0;
-  // Reads the destination, and changes nothing. Returns the table to plan for; see plan_load().
-  [[nodiscard]] virtual Result<boost::json::object> describe() = 0;
+  // Reads the destination, and changes nothing. Returns the table to plan for.
+  [[nodiscard]] virtual Result<TableFacts> describe() = 0;
   // Fails if the destination has rows that the options do not cover.
   [[nodiscard]] virtual Result<void> check_may_fill() = 0;
   // Decides about the described attempt, which an earlier run has stored. `wanted` is the attempt that this command would begin.

@@ -50,7 +50,7 @@ class StagedFile final : public Publication {
   explicit StagedFile(CopyState& state) : state_(state), job_(state.job), endpoints_(state.endpoints) {}
 
   bool adopt() override;
-  Result<json::object> describe() override;
+  Result<TableFacts> describe() override;
   Result<void> check_may_fill() override;
   Result<Earlier> resume(const CopyAttempt& /*wanted*/) override { return Earlier::kDiscarded; }
   Result<bool> begin(const std::optional<LoadPlan>& plan) override;
@@ -91,7 +91,7 @@ bool StagedFile::adopt() {
   return true;
 }
 
-Result<json::object> StagedFile::describe() {
+Result<TableFacts> StagedFile::describe() {
   if (unresolved_) return fail(errno_error(unresolved_.value(), "cannot resolve " + job_.destination.shown));
   SLUICE_CHECK(endpoints_.check_source());
   if (const std::vector<std::string> tables = endpoints_.source_tables(); tables.size() > 1) {
@@ -99,7 +99,7 @@ Result<json::object> StagedFile::describe() {
         "source", "", fmt::format("a file holds one table, but there are {}, such as {} and {}", tables.size(), tables[0], tables[1]),
         "Select one with --table or --query, or copy them to a directory."));
   }
-  return json::object{{"name", job_.table}};
+  return TableFacts{.name = job_.table};
 }
 
 Result<void> StagedFile::check_may_fill() {

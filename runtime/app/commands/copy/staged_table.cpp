@@ -29,7 +29,7 @@ class StagedTable final : public Publication {
   explicit StagedTable(CopyState& state) : state_(state), job_(state.job), endpoints_(state.endpoints), attempt_(state.attempt) {}
 
   bool adopt() override;
-  Result<json::object> describe() override;
+  Result<TableFacts> describe() override;
   Result<void> check_may_fill() override;
   Result<Earlier> resume(const CopyAttempt& wanted) override;
   Result<bool> begin(const std::optional<LoadPlan>& plan) override;
@@ -41,7 +41,11 @@ class StagedTable final : public Publication {
  private:
   [[nodiscard]] bool is_direct() const;
   [[nodiscard]] Result<json::value> step(const char* name, json::object arguments = {});
-  [[nodiscard]] Result<void> note(const char* member, json::value value);
+  // The load exists from adopt() on.
+  [[nodiscard]] StagedLoad& load() const { return *attempt_.load; }  // NOLINT(bugprone-unchecked-optional-access)
+  // The table as it was when the load began.
+  [[nodiscard]] TableFacts first_table() const { return load().table.value_or(TableFacts()); }
+  [[nodiscard]] Result<void> store_setting(json::object setting);
   void note_files(const LoadPlan& plan);
   [[nodiscard]] Result<std::string> status();
   [[nodiscard]] Result<void> discard();
@@ -55,13 +59,13 @@ class StagedTable final : public Publication {
   const CopyJob& job_;
   CopyEndpoints& endpoints_;
   CopyAttempt& attempt_;
-  json::object table_;
+  TableFacts table_;
   bool is_published_ = false;  // by an earlier run
   bool is_empty_ = false;      // the input has no rows
 };
 
 bool StagedTable::is_direct() const {
-  return value_field(value_field(attempt_.load, "setting"), "direct") == true;
+  return value_field(load().setting, "direct") == true;
 }
 
 Result<json::value> StagedTable::step(const char* name, json::object arguments) {
@@ -69,38 +73,37 @@ Result<json::value> StagedTable::step(const char* name, json::object arguments) 
   return endpoints_.act(endpoints_.sink(), "destination", "load_target", arguments);
 }
 
-Result<void> StagedTable::note(const char* member, json::value value) {
-  attempt_.load.as_object()[member] = std::move(value);
-  return state_.store();
+Result<void> StagedTable::store_setting(json::object setting) {
+  load().setting = std::move(setting);
+  SLUICE_CHECK(state_.store());
+  return state_.configure();
 }
 
 bool StagedTable::adopt() {
-  if (!attempt_.load.is_null()) return true;
+  if (attempt_.load) return true;
   // The time lets a later load recognize abandoned staging tables.
   attempt_.run = random_copy_name(fmt::format("copy_load_{:08x}", std::time(nullptr)));
-  attempt_.load = json::object{{"setting", json::object{{"mode", "create"}}}};
+  attempt_.load = StagedLoad{.setting = json::object{{"mode", "create"}}};
   return true;
 }
 
-Result<json::object> StagedTable::describe() {
+Result<TableFacts> StagedTable::describe() {
   SLUICE_CHECK(endpoints_.check_source());
   const auto names_table = [](const std::string& setting) { return setting.starts_with("table="); };
   const bool is_named =
       (!job_.options.tables.empty() && !job_.input.is_named_by_file) || std::ranges::any_of(job_.options.destination_settings, names_table);
   SLUICE_TRY(const json::value table, step("describe", {{"is_named", is_named}}));
-  return table_ = table.as_object();
+  return table_ = parsed_as<TableFacts>(table);
 }
 
 Result<void> StagedTable::check_may_fill() {
-  const json::value table = table_;
   const CopyOptions& options = job_.options;
-  SLUICE_CHECK(check_ledger(options, table));
-  const json::value& has_rows = value_field(table, "has_rows");
-  if (value_field(table, "exists") != true || has_rows == false || options.replace || options.append || options.upsert) return {};
-  if (options.new_files && has_known_files(options, table)) return {};
+  SLUICE_CHECK(check_ledger(options, table_));
+  if (!table_.is_present() || !table_.may_have_rows() || options.replace || options.append || options.upsert) return {};
+  if (options.new_files && has_known_files(options, table_)) return {};
   return fail(Error(CopyErrc::kNotEmpty,
-                    fmt::format("table {} {}; nothing was copied", text_field(table, "name"),
-                                has_rows.is_null() ? "may already have rows, which this user cannot read" : "already has rows"))
+                    fmt::format("table {} {}; nothing was copied", printable(table_.name),
+                                !table_.has_rows.has_value() ? "may already have rows, which this user cannot read" : "already has rows"))
                   .with("hint", options.new_files
                                     ? "Sluice does not know which files they came from. Pass --append to add all files to them, "
                                       "--upsert to update them by key, or load all files once with --replace."
@@ -109,8 +112,8 @@ Result<void> StagedTable::check_may_fill() {
 }
 
 Result<std::string> StagedTable::status() {
-  if (value_field(attempt_.load, "is_published") == true) return "published";
-  const json::value& token = value_field(attempt_.load, "token");
+  if (load().is_published) return "published";
+  const json::value& token = load().token;
   if (is_direct() && token.is_null()) return "none";
   SLUICE_TRY(const json::value found, step("status", is_direct() ? json::object{{"token", token}} : json::object()));
   return text_field(found, "state");
@@ -134,12 +137,12 @@ Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
     return fail(copy_failure("destination", "", "an earlier run was stopped while it committed, so the table has all of its rows or none",
                              "Look at the table. If the rows are missing, pass --fresh."));
   }
-  const json::value& known = value_field(attempt_.load, "table");
-  const bool is_same_table = value_field(known, "name") == table_.at("name") && value_field(known, "columns") == table_.at("columns");
+  const TableFacts known = first_table();
+  const bool is_same_table = known.name == table_.name && known.columns == table_.columns;
   // A replace or an upsert is repeated, because the table may have changed since.
   const bool is_done = found == "published" && !job_.options.replace && !job_.options.upsert;
   if (is_done) SLUICE_CHECK(describe());
-  if (is_done && (table_.at("has_rows") != false || routes_records(job_))) {
+  if (is_done && (table_.may_have_rows() || routes_records(job_))) {
     state_.resumes = is_published_ = true;
     if (job_.paths.empty()) {
       state_.warnings.push_back(
@@ -154,51 +157,48 @@ Result<Publication::Earlier> StagedTable::resume(const CopyAttempt& wanted) {
     SLUICE_CHECK(discard());
     return Earlier::kDiscarded;
   }
-  attempt_.load.at("setting").as_object()["resumed"] = true;
+  load().setting["resumed"] = true;
   SLUICE_CHECK(state_.configure());
   return Earlier::kResumed;
 }
 
 void StagedTable::note_files(const LoadPlan& plan) {
-  const json::value table = table_;
-  const bool has_known = has_known_files(job_.options, table);
-  json::object& state = attempt_.load.as_object();
-  state["text_columns"] = plan.text_columns;
-  state["ledger"] = json::object{{"has_files", true},
-                                 {"skips_files", has_known && selects_files(job_.options) && !job_.options.replace},
-                                 {"forgets", !has_known},
-                                 {"last_entry", number_or_zero(value_field(table, "known"), "last_entry")}};
+  const bool has_known = has_known_files(job_.options, table_);
+  load().text_columns = plan.text_columns;
+  load().ledger = json::object{{"has_files", true},
+                               {"skips_files", has_known && selects_files(job_.options) && !job_.options.replace},
+                               {"forgets", !has_known},
+                               {"last_entry", table_.known.value_or(LedgerFacts()).last_entry}};
 }
 
 Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
   const std::string identity = fmt::format("{:?} {::?} {:?} {::?} {:?} {}", job_.source.identity, job_.paths, job_.destination.identity,
-                                           job_.options.destination_settings, job_.schema, json::serialize(table_.at("name")));
-  attempt_.load = json::object{{"table", table_}, {"ends", fmt::format("{:016x}", xxh3_64(as_bytes(identity)))}};
+                                           job_.options.destination_settings, job_.schema, json::serialize(json::value(table_.name)));
+  attempt_.load = StagedLoad{.table = table_, .ends = fmt::format("{:016x}", xxh3_64(as_bytes(identity)))};
   json::object setting{{"mode", load_mode(job_.options)}, {"direct", true}};
   bool is_partial_update = false;
   if (plan) {
-    attempt_.load.as_object()["selection"] = plan->selection;
-    if (plan->shown.at("rows") == 0 && (has_columns(*plan) || !job_.paths.empty() || selects_files(job_.options))) {
-      if (job_.options.replace && job_.options.round.empty() && table_.at("has_rows") != false)
+    load().selection = plan->selection;
+    if (plan->rows == 0 && (plan->has_columns || !job_.paths.empty() || selects_files(job_.options))) {
+      if (job_.options.replace && job_.options.round.empty() && table_.may_have_rows())
         return fail(copy_failure("source", "", "the input has no rows", "").with("note", kLoadUnchanged));
       is_empty_ = true;
       return false;
     }
     SLUICE_CHECK(adopt_plan(state_.console, job_.options, state_.work, *plan, attempt_));
-    if (has_columns(*plan)) {
+    if (plan->has_columns) {
       setting = plan->load;
       note_files(*plan);
       // A staging table cannot tell a missing value from a default.
-      is_partial_update = job_.options.upsert && plan->source.contains("is_sparse") && table_.at("has_rows") != false;
+      is_partial_update = job_.options.upsert && plan->is_sparse && table_.may_have_rows();
       setting["direct"] = is_partial_update || !job_.options.bad_rows.empty();
     } else if (!attempt_.options.empty()) {
-      const char* const cause = number_or_zero(plan->selection, "known") == 0 && !job_.options.round.empty() ? kNoColumnsCause : "";
+      const char* const cause = plan->selection.value_or(SelectedFiles()).known == 0 && !job_.options.round.empty() ? kNoColumnsCause : "";
       return fail(copy_failure("source", cause, "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
     }
   }
   // The attempt comes first, so that a later run finds the staging table.
-  SLUICE_CHECK(note("setting", setting));
-  SLUICE_CHECK(state_.configure());
+  SLUICE_CHECK(store_setting(setting));
   const Result<json::value> begun = step("begin");
   if (!begun) {
     std::ignore = discard();
@@ -212,8 +212,7 @@ Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
                     .with("note", kLoadUnchanged));
   }
   setting["direct"] = !is_direct();
-  SLUICE_CHECK(note("setting", setting));
-  SLUICE_CHECK(state_.configure());
+  SLUICE_CHECK(store_setting(setting));
   return true;
 }
 
@@ -227,19 +226,22 @@ Result<void> StagedTable::complete(pipeline::Supervisor& supervisor, const store
   SLUICE_TRY(const std::uint64_t bad_rows,
              file.empty() ? Result<std::uint64_t>(0) : write_bad_rows(store, attempt_.run, file, is_selective, table));
   const std::uint64_t rows = attempt_.plan.is_null() ? outcome.rows : number_or_zero(attempt_.plan, "rows") - bad_rows;
-  const bool replaces_rows = job_.options.replace && attempt_.load.at("table").at("has_rows") != false;
+  const bool replaces_rows = job_.options.replace && first_table().may_have_rows();
   if (rows == 0 && bad_rows == 0 && !replaces_rows) return {};
   if (rows == 0 && (!is_selective || replaces_rows))
     return fail(copy_failure("source", "", bad_rows == 0 ? "the input has no rows" : "every row was rejected; see " + file.string(), ""));
-  attempt_.load.as_object()["bad_rows"] = bad_rows;
-  SLUICE_CHECK(note("rows", rows));
+  load().bad_rows = bad_rows;
+  load().rows = rows;
+  SLUICE_CHECK(state_.store());
   if (!is_direct()) return {};
   SLUICE_TRY(const auto action, supervisor.find_action(attempt_.run, "load_commit"));
   for (const bool commits : {false, true}) {
     const std::string arguments = json::serialize(json::object{{"rows", rows}, {"commit", commits}});
     SLUICE_TRY(const auto response, supervisor.act(attempt_.run, action, arguments, {.timeout = std::chrono::hours(24)}));
     if (!response) return fail(copy_failure("destination", response.error().code, response.error().text, response.error().hint));
-    SLUICE_CHECK(commits ? note("is_published", true) : note("token", json::parse(*response).at("token")));
+    if (!commits) load().token = json::parse(*response).at("token");
+    load().is_published = commits;
+    SLUICE_CHECK(state_.store());
   }
   return {};
 }
@@ -248,32 +250,29 @@ Result<void> StagedTable::commit(const CopyOutcome& outcome) {
   std::optional<Error> failure = outcome.failure;
   bool may_resume = !outcome.has_ended && !outcome.has_bad_input && !is_direct();
   if (!failure && !is_direct()) {
-    const Result<json::value> published = step("publish", {{"rows", number_or_zero(attempt_.load, "rows")}});
+    const Result<json::value> published = step("publish", {{"rows", load().rows.value_or(0)}});
     if (!published) failure = published.error();
     may_resume = failure && !has_cause(*failure, "load.refused");
   }
   if (!failure) return {};
   // The response to a commit may have been lost.
-  const std::string found = value_field(attempt_.load, "rows").is_null() ? "none" : status().value_or("unknown");
+  const std::string found = !load().rows ? "none" : status().value_or("unknown");
   if (found == "published") return {};
   if (found == "unknown")
     return fail(std::move(failure->with("note", "the table has all of the new rows or none; run the same command again")));
   if (!may_resume) std::ignore = discard();
   std::string types;
-  for (const json::value& name : array_field(attempt_.load, "text_columns"))
-    types += fmt::format(" --type '{}=text'", std::string_view(name.as_string()));
+  for (const std::string& name : load().text_columns) types += fmt::format(" --type '{}=text'", name);
   if (!may_resume && !types.empty()) failure->with("to store the input's text", "pass" + types);
-  return fail(std::move(
-      failure->with("note", value_field(value_field(attempt_.load, "table"), "exists") == true ? kLoadUnchanged : "nothing was copied")));
+  return fail(std::move(failure->with("note", first_table().is_present() ? kLoadUnchanged : "nothing was copied")));
 }
 
 Result<void> StagedTable::clean_up() {
-  SLUICE_CHECK(note("is_published", true));
+  load().is_published = true;
+  SLUICE_CHECK(state_.store());
   if (const auto forgotten = step("forget"); !forgotten)
     state_.warnings.push_back("cannot drop this copy's tables sluice_load_*: " + forgotten.error().message());
-  const auto is_superseded = [&](const CopyAttempt& other) {
-    return value_field(other.load, "ends") == value_field(attempt_.load, "ends");
-  };
+  const auto is_superseded = [&](const CopyAttempt& other) { return other.load && other.load->ends == load().ends; };
   for (const std::string& run : state_.work.remove_abandoned(is_superseded)) {
     config::ConnectorConfig sink = endpoints_.sink();
     sink.key = run;
@@ -287,33 +286,32 @@ Result<CopySummary> StagedTable::publish(CopyOutcome outcome) {
   if (!is_published_) SLUICE_CHECK(commit(outcome));
   if (job_.options.replace && routes_records(job_))
     state_.warnings.emplace_back("--replace cannot empty the tables that the records choose, so any rows that they had are still there");
-  if (std::string text = repetition_warning(job_.options, value_field(attempt_.load, "selection")); !text.empty())
+  if (std::string text = repetition_warning(job_.options, load().selection.value_or(SelectedFiles())); !text.empty())
     state_.warnings.push_back(std::move(text));
   SLUICE_CHECK(clean_up());
   return summary();
 }
 
 CopySummary StagedTable::summary() const {
-  const std::uint64_t rows = number_or_zero(attempt_.load, "rows");
-  const std::uint64_t bad_rows = number_or_zero(attempt_.load, "bad_rows");
-  const std::string name = routes_records(job_) ? job_.table : std::string(attempt_.load.at("table").at("name").as_string());
+  const std::uint64_t rows = load().rows.value_or(0);
+  const std::uint64_t bad_rows = load().bad_rows;
+  const std::string name = routes_records(job_) ? job_.table : first_table().name;
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
-  if (rows == 0 && bad_rows == 0 && attempt_.load.at("table").at("exists") != true)
-    text = "The input has no rows, so no table was created.";
-  const json::value& selection = value_field(attempt_.load, "selection");
+  if (rows == 0 && bad_rows == 0 && !first_table().is_present()) text = "The input has no rows, so no table was created.";
+  const SelectedFiles selection = load().selection.value_or(SelectedFiles());
   if (selects_files(job_.options)) text += selection_summary(selection);
   const std::string file = job_.options.bad_rows.empty() ? "the earlier run's file" : job_.options.bad_rows.string();
   if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), file);
   CopySummary result{.rows = rows, .tables = {{table, rows}}, .text = printable(text) + "\n"};
   if (!job_.options.bad_rows.empty()) result.details["bad_rows"] = bad_rows;
   if (selects_files(job_.options)) {
-    result.details["loaded_files"] = is_empty_ ? 0 : number_or_zero(selection, "loaded");
-    result.details["skipped_files"] = number_or_zero(selection, "known");
+    result.details["loaded_files"] = is_empty_ ? 0 : selection.loaded;
+    result.details["skipped_files"] = selection.known;
   }
   if (!job_.options.round.empty()) {
-    result.details["held"] = array_field(selection, "held");
-    result.details["waits"] = !array_field(selection, "unfinished").empty();
+    result.details["held"] = as_json(selection.held);
+    result.details["waits"] = !selection.unfinished.empty();
   }
   return result;
 }

@@ -52,7 +52,7 @@ Result<bool> TableLoads::destination_has_rows(const Load& load) const {
   std::error_code ignored;
   if (job.destination.kind == CopyAddress::Kind::kS3) return true;
   if (!job.destination.is_database()) return fs::exists(fs::path(job.destination.path) / job.table, ignored);
-  job.input.is_named_by_file = load.table.at("is_named_by_file") == true;
+  job.input.is_named_by_file = load.table.is_named_by_file;
   SLUICE_TRY(const DescribedTable described, describe_table(console_, std::move(job), work_));
   return !described.may_fill;
 }
@@ -68,11 +68,11 @@ Result<void> TableLoads::prepare(InputTables tables) {
     fs::remove_all(root, error);
   }
   report_ = std::move(tables.report);
-  for (json::value& table : tables.several) {
+  for (InputTable& table : tables.several) {
     SLUICE_TRY(const std::string digest,
                job_.paths.empty() || selects_files(options) ? Result<std::string>("") : input_digest(paths_of_table(table)));
-    std::string identity = digest + json::serialize(table.at("name"));
-    for (const json::value& file : array_field(table, "files")) identity += json::serialize(json::array{file.at("name"), file.at("size")});
+    std::string identity = digest + json::serialize(json::value(table.name));
+    for (const InputFile& file : table.files) identity += json::serialize(json::array{file.name, file.size});
     Load& load = loads_.emplace_back(Load{std::move(table), root / fmt::format("{:016x}", xxh3_64(as_bytes(identity)))});
     load.printed = ChildCopy::output_in(load.directory);
     // Asking about the first table also reports an unreachable destination once, and not for each table.
@@ -84,14 +84,14 @@ Result<void> TableLoads::prepare(InputTables tables) {
   if (loads_.empty() || options.dry_run) return {};
   if (!fs::create_directory(root, error) && error) return fail(errno_error(error.value(), "cannot create " + root.string()));
   // The attempt keeps the directory. With `load`, it expires as that of an ordinary load does.
-  return work_.store({.run = random_copy_name("copy_tables_"), .input = "tables", .load = json::object()});
+  return work_.store({.run = random_copy_name("copy_tables_"), .input = "tables", .load = StagedLoad()});
 }
 
 Result<void> TableLoads::run_child(Load& load) const {
   std::error_code reported_below;
   fs::create_directories(load.directory, reported_below);
   const fs::path list_file = load.directory / "list.json";
-  SLUICE_CHECK(files::write_atomically(list_file, json::serialize(load.table), 0600));
+  SLUICE_CHECK(files::write_atomically(list_file, json::serialize(as_json(load.table)), 0600));
   // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread is at work
   setenv(kAssignedTableVariable, list_file.c_str(), /*replace=*/1);
   std::fflush(stdout);
@@ -117,21 +117,21 @@ Result<void> TableLoads::collect_bad_rows() const {
   for (const Load& load : loads_) {
     std::ifstream own(load.printed.is_null() ? fs::path() : load.directory / kTableBadRowsFile);
     for (std::string line; std::getline(own, line) && line.ends_with('}');)
-      all << std::string_view(line).substr(0, line.size() - 1) << R"(,"table":)" << json::serialize(load.table.at("name")) << "}\n";
+      all << std::string_view(line).substr(0, line.size() - 1) << R"(,"table":)" << json::serialize(json::value(load.table.name)) << "}\n";
   }
   return all.flush() ? Result<void>() : fail(errno_error(errno, "cannot write " + path.string()));
 }
 
 Error TableLoads::failure() const {
-  json::array missing;
+  std::vector<std::string> missing;
   for (const Load& load : loads_) {
-    if (load.printed.is_null()) missing.push_back(load.table.at("name"));
+    if (load.printed.is_null()) missing.push_back(load.table.name);
   }
   const char* const outcome = job_.options.dry_run ? "cannot be loaded" : missing.size() == 1 ? "was not loaded" : "were not loaded";
   Error error(ForwardedStop::is_requested ? CopyErrc::kInterrupted : CopyErrc::kFailed,
               fmt::format("{} of {} tables {}: {}", missing.size(), loads_.size(), outcome, listed_names(missing)));
   for (const Load& load : loads_) {
-    if (!load.error.empty()) error.with("table " + text_field(load.table, "name"), load.error);
+    if (!load.error.empty()) error.with("table " + printable(load.table.name), load.error);
   }
   if (missing.size() < loads_.size() && !job_.options.dry_run)
     error.with("note", "the other tables are complete, and the same command does not add their rows again");
@@ -147,7 +147,7 @@ void TableLoads::print_summary() const {
   bool is_resumed = false;
   for (const Load& load : loads_) {
     const json::value& result = load.printed.at("result");
-    results[load.table.at("name").as_string()] = result;
+    results[load.table.name] = result;
     if (const json::value& own = value_field(result, "tables"); own.is_object())
       tables.insert(own.get_object().begin(), own.get_object().end());
     warnings.insert(warnings.end(), array_field(result, "warnings").begin(), array_field(result, "warnings").end());
@@ -156,14 +156,15 @@ void TableLoads::print_summary() const {
     is_resumed = is_resumed || load.is_earlier || value_field(result, "resumed") == true;
   }
   if (job_.options.dry_run)
-    return console_.print_result(json::object{{"dry_run", true}, {"input", report_}, {"loads", results}}, "Nothing was copied.\n");
+    return console_.print_result(json::object{{"dry_run", true}, {"input", report_.to_json()}, {"loads", results}},
+                                 "Nothing was copied.\n");
   json::object summary{
       {"rows", rows},          {"tables", tables},
       {"resumed", is_resumed}, {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
-      {"warnings", warnings},  {"input", report_},
+      {"warnings", warnings},  {"input", report_.to_json()},
       {"loads", results}};
   if (!job_.options.bad_rows.empty()) summary["bad_rows"] = bad_rows;
-  console_.print_result(summary, fmt::format("{}Copied {} of {} to {}.\n", skipped_files_text(report_), counted_noun(rows, "row"),
+  console_.print_result(summary, fmt::format("{}Copied {} of {} to {}.\n", report_.skipped_text(), counted_noun(rows, "row"),
                                              counted_noun(loads_.size(), "table"), printable(job_.destination.shown)));
 }
 
@@ -178,7 +179,7 @@ Result<ExitCode> TableLoads::run() {
     std::string_view text = load.printed.at("text").as_string();
     if (constexpr std::string_view kLast = "Nothing was copied.\n"; job_.options.dry_run && text.ends_with(kLast))
       text.remove_suffix(kLast.size());
-    const std::string files = listed_names(report_.at("tables").at(load.table.at("name").as_string()).as_array());
+    const std::string files = listed_names(shown_files_of(load.table));
     console_.print(job_.options.dry_run ? std::string(text)
                                         : fmt::format("{}{}: {}", printable(files), load.is_earlier ? ", in an earlier run" : "", text));
   }
@@ -195,15 +196,16 @@ Result<AssignedTable> take_assigned_table() {
   const char* const variable = std::getenv(kAssignedTableVariable);
   if (variable == nullptr) return AssignedTable();
   boost::system::error_code invalid;
-  AssignedTable assigned{json::parse(files::read(variable, kTableFileBytesMax).value_or(""), invalid), variable};
+  const json::value table = json::parse(files::read(variable, kTableFileBytesMax).value_or(""), invalid);
+  AssignedTable assigned{parsed_as<InputTable>(table), variable};
   unsetenv(kAssignedTableVariable);
   // NOLINTEND(concurrency-mt-unsafe)
-  if (assigned.table.is_object()) return assigned;
+  if (table.is_object()) return assigned;
   return fail(Errc::kInvalidArgument, fmt::format("cannot read {}, which {} names", assigned.list_file.string(), kAssignedTableVariable));
 }
 
 void print_copy_result(const Console& console, const CopyJob& job, json::object result, std::string_view text) {
-  if (!job.input.report.empty()) result["input"] = job.input.report;
+  if (!job.input.report.tables.empty()) result["input"] = job.input.report.to_json();
   if (job.input.directory.empty()) return console.print_result(result, text);
   std::error_code error;
   const fs::path kept = job.input.directory / kTableBadRowsFile;

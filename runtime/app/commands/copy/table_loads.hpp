@@ -23,7 +23,7 @@ class TableLoads {
 
  private:
   struct Load {
-    boost::json::value table;
+    InputTable table;
     std::filesystem::path directory;
     boost::json::value printed{};  // the child's `result` and `text`, once it has succeeded
     bool is_earlier = false;
@@ -40,13 +40,13 @@ class TableLoads {
   const CopyJob& job_;
   const WorkDirectory& work_;
   std::vector<Load> loads_;
-  boost::json::object report_;
+  InputReport report_;
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
 };
 
 // The table that a parent has given this process.
 struct AssignedTable {
-  boost::json::value table{};  // null if there is no parent
+  std::optional<InputTable> table{};  // empty if there is no parent
   std::filesystem::path list_file{};
 };
 

@@ -94,7 +94,7 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .edition = static_cast<std::int64_t>(number_or_zero(stored, "edition")),
                      .options = options.is_string() ? std::string(options.get_string()) : "",
                      .plan = value_field(stored, "plan"),
-                     .load = value_field(stored, "load"),
+                     .load = parsed_as<std::optional<StagedLoad>>(value_field(stored, "load")),
                      .move = value_field(stored, "move")};
 }
 
@@ -107,7 +107,7 @@ Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
                                    {"appends", attempt.appends},
                                    {"options", attempt.options},
                                    {"plan", attempt.plan},
-                                   {"load", attempt.load},
+                                   {"load", as_json(attempt.load)},
                                    {"move", attempt.move},
                                    {"edition", attempt.edition},
                                    {"is_loop", attempt.is_loop},
@@ -145,7 +145,7 @@ std::vector<std::string> WorkDirectory::remove_abandoned(const std::function<boo
     if (gone || !stored) continue;
     // Any other copy has written part of its rows, and needs its attempt to finish.
     const std::optional<CopyAttempt>& found = *stored;
-    const bool is_abandoned = found ? !found->load.is_null() && (is_old || is_superseded(*found)) : is_old;
+    const bool is_abandoned = found ? found->load && (is_old || is_superseded(*found)) : is_old;
     if (!is_abandoned || flock(lock, LOCK_EX | LOCK_NB) != 0 || !other.discard_attempt()) continue;
     other.remove_if_unused();
     if (found) runs.push_back(found->run);

@@ -12,9 +12,26 @@
 #include <boost/json/value.hpp>
 
 #include "core/base/result.hpp"
+#include "runtime/app/commands/copy/survey.hpp"
+#include "runtime/app/commands/copy/table_facts.hpp"
 #include "runtime/config/loader.hpp"
 
 namespace sluice::app {
+
+// The state of a load into a staged table.
+struct StagedLoad {
+  boost::json::object setting{};      // the sink's `load`
+  std::optional<TableFacts> table{};  // as it was when the load began
+  std::string ends{};                 // equal for loads of one input into one table
+  std::optional<SelectedFiles> selection{};
+  std::vector<std::string> text_columns{};      // as in LoadPlan
+  std::optional<boost::json::object> ledger{};  // members of the sink's `load.ledger`
+  std::optional<std::uint64_t> rows{};          // set before the commit
+  std::uint64_t bad_rows = 0;
+  boost::json::value token{};  // identifies the commit of a direct load
+  bool is_published = false;
+};
+BOOST_DESCRIBE_STRUCT(StagedLoad, (), (setting, table, ends, selection, text_columns, ledger, rows, bad_rows, token, is_published))
 
 // A copy that has started. It is stored once the destination has been checked and, for --replace, emptied.
 struct CopyAttempt {
@@ -29,7 +46,7 @@ struct CopyAttempt {
   std::int64_t edition = 0;   // 0 if an earlier release began it
   std::string options{};      // see plan_options()
   boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
-  boost::json::value load{};  // the state of a staged table
+  std::optional<StagedLoad> load{};
   boost::json::value move{};  // the state of a CopyMove
 };
 

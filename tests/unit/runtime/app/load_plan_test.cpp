@@ -17,8 +17,10 @@ using testing::HasSubstr;
 
 // Returns "NAME TYPE" for each loaded column, or the error.
 std::string planned_columns(const CopyOptions& options, std::string_view surveyed, std::string_view existing) {
-  const auto plan = plan_load(options, {{"rows", 1}, {"columns", boost::json::parse(surveyed)}},
-                              {{"name", "t"}, {"exists", true}, {"is_ours", true}, {"columns", boost::json::parse(existing)}});
+  const Survey survey{.rows = 1, .columns = parsed_as<std::vector<SurveyedColumn>>(boost::json::parse(surveyed))};
+  const TableFacts table{
+      .name = "t", .exists = true, .is_ours = true, .columns = parsed_as<std::vector<ColumnFacts>>(boost::json::parse(existing))};
+  const auto plan = plan_load(options, survey, table, CopyAddress::Kind::kPostgres);
   if (!plan) return std::string(plan.error().message());
   std::string text;
   for (const boost::json::value& column : plan->load.at("columns").as_array())
@@ -67,6 +69,18 @@ TEST(LoadPlan, ACorrectedCommandIsQuotedAndHasNoPassword) {
   EXPECT_EQ(copy_command_line({.source = "https://h/x.csv?auth=secret", .rest = {"x.db"}}), "sluice copy 'https://h/x.csv?***' x.db");
   EXPECT_EQ(copy_command_line({.source = "it's $x.csv", .rest = {"postgres://u:secret@h/d"}, .append = true, .source_settings = {"a=;"}}),
             R"(sluice copy 'it'\''s $x.csv' 'postgres://***@h/d' --append --source-option 'a=;')");
+}
+
+TEST(LoadPlan, TheFactsOfAnotherReleaseAreRead) {
+  const auto table = parsed_as<TableFacts>(boost::json::parse(R"({"name":"t","exists":true,"has_rows":null,"key":7,"later":1})"));
+  EXPECT_TRUE(table.may_have_rows());
+  EXPECT_EQ(as_json(table), boost::json::parse(R"({"name":"t","exists":true,"key":[],"columns":[]})"));
+  EXPECT_FALSE(parsed_as<TableFacts>(as_json(TableFacts{.has_rows = false})).may_have_rows());
+}
+
+TEST(LoadPlan, AListedFileKeepsTheMembersOfItsSource) {
+  const boost::json::value listed = boost::json::parse(R"({"path":"p","name":"n","shown":"s","size":1,"sheet":{"notes":[]}})");
+  EXPECT_EQ(as_json(parsed_as<InputFile>(listed)), listed);
 }
 
 TEST(CopyProgress, RowsOfAnEarlierRunAreNoRate) {

@@ -1,0 +1,112 @@
+// SPDX-License-Identifier: Apache-2.0
+// The results of the source's action `survey`. The readers' README describes their members.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/app/commands/copy/json_struct.hpp"
+
+namespace sluice::app {
+
+struct SurveyChoice {
+  std::string when{};
+  std::vector<std::string> options{};  // KEY=VALUE
+};
+BOOST_DESCRIBE_STRUCT(SurveyChoice, (), (when, options))
+
+struct SurveyProblem {
+  std::string text{};
+  std::vector<SurveyChoice> choices{};
+  bool is_bad_row = false;
+};
+BOOST_DESCRIBE_STRUCT(SurveyProblem, (), (text, choices, is_bad_row))
+
+struct SurveyedCell {
+  std::string text{};
+  std::uint64_t line = 0;
+  std::string file{};
+};
+BOOST_DESCRIBE_STRUCT(SurveyedCell, (), (text, line, file))
+
+struct SurveyedColumn {
+  std::string source{};
+  std::string type{};
+  std::string guess{};
+  std::optional<SurveyedCell> forced_by{};
+  std::optional<SurveyedCell> padded{};
+  std::optional<SurveyedCell> code{};
+  std::optional<SurveyProblem> tie{};
+  bool typed_by_option = false;
+  bool has_text = false;
+  bool has_nanoseconds = false;
+  bool is_missing = false;
+  bool is_null = false;
+  bool is_file = false;       // the column of --file-column
+  boost::json::object raw{};  // becomes the column of the source's plan
+};
+BOOST_DESCRIBE_STRUCT(SurveyedColumn, (),
+                      (source, type, guess, forced_by, padded, code, tie, typed_by_option, has_text, has_nanoseconds, is_missing, is_null,
+                       is_file))
+
+struct SelectedFiles {
+  std::uint64_t loaded = 0;
+  std::uint64_t known = 0;
+  std::vector<std::string> repeated{};
+  std::vector<std::string> unfinished{};
+  std::vector<std::string> notes{};
+  std::vector<SurveyProblem> held{};
+};
+BOOST_DESCRIBE_STRUCT(SelectedFiles, (), (loaded, known, repeated, unfinished, notes, held))
+
+struct Survey {
+  std::uint64_t rows = 0;
+  std::vector<std::string> notes{};
+  std::vector<SurveyedColumn> columns{};
+  bool is_sparse = false;  // some rows lack columns that others have
+  std::optional<SelectedFiles> selection{};
+  std::optional<SurveyProblem> problem{};
+  boost::json::object raw{};  // becomes the source's plan
+};
+BOOST_DESCRIBE_STRUCT(Survey, (), (rows, notes, columns, is_sparse, selection, problem))
+
+struct InputFile {
+  std::string path{};  // percent-encoded
+  std::string name{};
+  std::string shown{};
+  std::uint64_t size = 0;
+  bool is_unpacked = false;
+  boost::json::object raw{};
+};
+BOOST_DESCRIBE_STRUCT(InputFile, (), (path, name, shown, size, is_unpacked))
+
+// It is stored as the source's `list_file`. The command adds the members from `source_path` on.
+struct InputTable {
+  std::string name{};
+  bool is_hidden = false;
+  std::vector<std::string> columns{};
+  std::vector<InputFile> files{};
+  std::string source_path{};
+  bool is_named_by_file = false;
+  std::optional<std::vector<std::string>> types{};  // the values of --type and --key that apply to this table
+  std::optional<std::vector<std::string>> key{};
+};
+BOOST_DESCRIBE_STRUCT(InputTable, (), (name, is_hidden, columns, files, source_path, is_named_by_file, types, key))
+
+struct SkippedFile {
+  std::string shown{};
+  std::string reason{};
+};
+BOOST_DESCRIBE_STRUCT(SkippedFile, (), (shown, reason))
+
+// The result for the argument `lists_tables`.
+struct InputListing {
+  std::vector<InputTable> tables{};
+  std::vector<SkippedFile> skipped{};
+  std::optional<SurveyProblem> problem{};
+};
+BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, skipped, problem))
+
+}  // namespace sluice::app
