@@ -97,6 +97,11 @@ class JsonArray(Container):
 
 
 class Workbook(Container):
+    @staticmethod
+    def carries(case):
+        """A sheet has no time with nanoseconds, and such a text cell stays text."""
+        return Container.carries(case) and case.name != "nanoseconds"
+
     def write_file(self, rows):
         path = self.daemon.root / f"input/{rows[0]['id']}.xlsx"
         path.parent.mkdir(exist_ok=True)

@@ -7,17 +7,14 @@
 
 #include <pthread.h>
 
-#include <fmt/format.h>
-#include <boost/json.hpp>
-
 #include "runtime/app/commands/copy/copy_move.hpp"
 #include "runtime/app/commands/copy/copy_run.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/load_loop.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
+#include "runtime/app/commands/copy/saved_job.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/table_loads.hpp"
-#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 namespace {
@@ -32,32 +29,6 @@ Result<void> run_with_signals_blocked(const std::function<Result<void>()>& work)
     return work();
   };
   return std::async(std::launch::async, run).get();
-}
-
-Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
-  SLUICE_TRY(JobPlan plan, plan_job(*job.make_catalog(), job.request));
-  std::erase_if(plan.directories, [](const std::filesystem::path& directory) { return directory != "connectors.d"; });
-  SLUICE_CHECK(write_job(plan, job.options.save));
-  boost::json::array files;
-  boost::json::array variables;
-  std::string text;
-  for (const JobFile& file : plan.files) {
-    files.emplace_back((job.options.save / file.path).string());
-    text += fmt::format("Created {}\n", printable((job.options.save / file.path).string()));
-  }
-  text += fmt::format("\nNothing was copied. In {}, run:\n  sluice run{}\n", printable(job.options.save.string()),
-                      job.options.follow ? "" : " --until-drained --strict");
-  for (const auto& [variable, secret] : job.secrets) {
-    variables.emplace_back(variable);
-    text += fmt::format("A secret is not saved. Set {} first.\n", variable);
-  }
-  if (job.can_keep_rows() && !job.options.replace) {
-    text += "The saved job refuses an existing table that has rows.\n";
-  } else if (job.destination.is_database()) {
-    text += fmt::format("The saved job {} the rows of existing tables.\n", job.can_append() ? "adds to" : "replaces");
-  }
-  console.print_result(boost::json::object{{"files", files}, {"variables", variables}}, text);
-  return ExitCode::kOk;
 }
 
 // Narrows the job to the files of its table. Returns the exit code if the command has ended, as it has after loading several tables.
@@ -103,12 +74,12 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   if (const std::string round = assigned_round(*job, environment); !round.empty()) {
     SLUICE_TRY(*job, make_copy_job(options_for_round(own, round), environment));
   }
-  if (!options.save.empty()) return save_copy_job(console, *job);
   for (const auto& [variable, secret] : job->secrets) setenv(variable.c_str(), secret.c_str(), /*replace=*/1);
   // A service's settings, such as its data directory, must not redirect the copy.
   for (const auto& [name, value] : environment) {
     if (name.starts_with("SLUICE__") && (name != "SLUICE__LOG__LEVEL" || value == "error")) unsetenv(name.c_str());
   }
+  if (!options.save.empty()) return save_copy_job(console, *job, environment);
   const auto work = WorkDirectory::open(job->key(), environment);
   if (!work) {
     const ExitCode code = console.report(work.error());

@@ -110,17 +110,13 @@ JobEnd file_source_end(const CopyJob& job) {
   JobEnd end{.plugin = is_local ? "file_source" : "s3_source", .plugin_config = job.source.settings};
   json::object& settings = end.plugin_config;
   const std::string format = job.destination.is_database() ? job.options.format : "";
-  settings["format"] = format.empty()      ? "auto"
-                       : format == "json"  ? "json_values"
-                       : format != "jsonl" ? format
-                       : is_local          ? "lines"
-                                           : "json";
-  settings["csv"] = format.empty() || format == "csv" ? json::value(json::object{{"infer_types", true}}) : json::value();
+  // Without a format, the edition chooses one. Null removes the declaration's starting value.
+  settings["format"] = nullptr;
+  if (!format.empty()) settings["format"] = format == "json" ? "json_values" : format != "jsonl" ? format : is_local ? "lines" : "json";
   if (is_local) {
     std::vector<std::string> patterns(job.paths.size());
     std::ranges::transform(job.paths, patterns.begin(), input_pattern);
     settings["paths"] = config_literals(patterns);
-    settings["compression"] = "auto";
     settings["max_line_bytes"] = "8MiB";
     settings["long_line"] = "stop";
     if (!job.options.follow && job.options.round.empty()) settings["partial_line_wait"] = "0s";
@@ -135,6 +131,7 @@ JobEnd file_source_end(const CopyJob& job) {
 
 bool reads_json_lines(const CopyJob& job) {
   if (job.source.is_database()) return false;
+  if (config::has_settings(job.given_source, {{"format", json::array{"csv", "parquet", "avro"}}})) return false;
   if (job.destination.is_database() && !job.options.format.empty()) return job.options.format == "jsonl";
   const std::string name = fs::path(job.source.path).filename().string();
   const std::string extensions = name.substr(without_data_extension(name).size());
@@ -145,9 +142,7 @@ JobEnd database_sink_end(const CopyJob& job) {
   JobEnd end{.plugin = job.destination.kind == AddressKind::kPostgres ? "postgres_sink" : "mysql_sink",
              .plugin_config = job.destination.settings};
   if (job.destination.kind == AddressKind::kSqlite) end.plugin = bundled_plugin(job, "sqlite_sink");
-  end.plugin_config["create_tables"] = true;
   if (job.source.is_database()) return end;
-  end.plugin_config["mode"] = "insert";
   end.plugin_config["table"] = config_literal(job.table);
   if (!job.schema.empty()) end.plugin_config["schema"] = config_literal(job.schema);
   return end;
@@ -203,6 +198,25 @@ Result<void> apply_copy_settings(const std::vector<std::string>& assignments, js
     (*table)[key] = is_text ? json::value(assignment.substr(equals + 1)) : std::move(value);
   }
   return {};
+}
+
+// Releases up to 0.5 gave most copies no edition's defaults, and these settings instead. An unfinished copy needs them to resume.
+void add_released_settings(const CopyJob& job, const CopyAttempt& attempt, JobRequest& request) {
+  json::object& source = request.source.plugin_config;
+  json::object& sink = request.sink.plugin_config;
+  if (!job.source.is_database() && !job.reads_sqlite) {
+    if (source["format"].is_null()) source["format"] = "auto";
+    if (source["format"] == "auto" || source["format"] == "csv") {
+      json::value& csv = source["csv"];
+      (csv.is_object() ? csv.get_object() : csv.emplace_object()).emplace("infer_types", true);
+    }
+  }
+  if (value_field(attempt.move, "with_schema") == true) source["full_schema"] = true;
+  const bool is_planned_load = attempt.load && !attempt.plan.is_null() && job.destination.kind != AddressKind::kSqlite;
+  if (is_planned_load || job.output.format == "parquet") sink.emplace("native_types", true);
+  if (job.output.format != "parquet") return;
+  sink.emplace("narrow_numbers", true);
+  if (reads_json_lines(job)) sink.emplace("infer_types", true);
 }
 
 Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& environment) {
@@ -271,13 +285,17 @@ std::string CopyJob::key() const {
                                       fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
                                       fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
   const std::string encoding = file_format.empty() ? options.compression + (options.spreadsheet ? "'" : "") : "";
-  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + encoding + options.query + (options.dry_run ? "dry run" : ""))));
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + encoding + options.query +
+                                                 (options.dry_run        ? "dry run"
+                                                  : options.save.empty() ? ""
+                                                                         : "save"))));
 }
 
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   JobRequest out = request;
   // An unfinished copy resumes with the defaults that it began with.
   out.edition = attempt.edition != 0 ? attempt.edition : destination.is_declared() ? 2 : 1;
+  if (!attempt.relies_on_edition) add_released_settings(*this, attempt, out);
   out.unique_name = attempt.slot;
   if (source.kind == AddressKind::kPostgres && !out.source.plugin_config.contains("snapshot_readers"))
     out.source.plugin_config.emplace("jobs", options.jobs);
@@ -296,7 +314,6 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     out.sink.plugin_config["check_foreign_keys"] = false;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
-  if (value_field(attempt.move, "with_schema") == true) out.source.plugin_config["full_schema"] = true;
   if (value_field(attempt.move, "with_schema") == true && options.follow && source.kind == AddressKind::kPostgres)
     out.source.plugin_config.emplace("defer_tables", true);
   stage_files(*this, attempt, out);
@@ -326,21 +343,20 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   }
   extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", {}, job.secrets);
   extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.sink, job.secrets);
+  SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.given_source));
+  SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.given_sink));
   SLUICE_CHECK(choose_export(job));
   if (!job.source.is_database() && job.table.empty()) SLUICE_CHECK(choose_copy_table(job));
   SLUICE_CHECK(check_copy_arguments(job));
   job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
                  .topic = "copy/records",
-                 .plugin_path = options.plugin_path};
+                 .plugin_path = options.plugin_path,
+                 .edition = config::kNewestEdition};
   if (job.destination.is_declared()) {
     SLUICE_TRY(job.request.sink, declared_sink_end(job));
   } else {
-    job.request.sink = job.destination.is_sql() ? database_sink_end(job) : file_sink_end(job, reads_json_lines(job));
+    job.request.sink = job.destination.is_sql() ? database_sink_end(job) : file_sink_end(job);
   }
-  // The other copies choose their columns' types themselves, and need no edition's defaults.
-  if (job.destination.is_declared() || !options.save.empty() || (job.options.follow && !options.with_schema))
-    job.request.edition = config::kNewestEdition;
-  if (job.can_keep_rows() && options.replace) job.request.sink.plugin_config["keep_existing_rows"] = false;
   apply_export(job);
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";

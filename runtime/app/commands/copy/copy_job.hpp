@@ -40,10 +40,12 @@ struct CopyJob {
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
-  OutputChoice output{};      // unless the destination is a database
-  std::string file_format{};  // if the destination is one file, one object or standard output
-  bool reads_sqlite = false;  // the source is kLocal, and has no `paths`
-  JobRequest request{};       // the job as --save writes it
+  OutputChoice output{};               // unless the destination is a database
+  std::string file_format{};           // if the destination is one file, one object or standard output
+  bool reads_sqlite = false;           // the source is kLocal, and has no `paths`
+  JobRequest request{};                // the job as --save writes it
+  boost::json::object given_source{};  // the settings of --source-option
+  boost::json::object given_sink{};
 
   CopyInput input{};
   config::Environment secrets{};  // from the arguments, by the variable that `request` references

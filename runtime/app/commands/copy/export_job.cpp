@@ -98,6 +98,8 @@ Result<void> choose_export(CopyJob& job) {
   if (job.reads_sqlite) SLUICE_CHECK(check_sqlite_export(job));
   if (!job.destination.is_database()) {
     SLUICE_TRY(job.output, choose_output(job.destination, options));
+    const json::value* const format = job.given_sink.if_contains("format");
+    if (!job.output.is_one_file && format != nullptr && format->is_string()) job.output.format = format->get_string();
   } else if (!options.compression.empty()) {
     return fail(Errc::kInvalidArgument, "--compression applies only to the files that are written; a compressed input needs no option");
   }
@@ -117,7 +119,7 @@ Result<void> choose_export(CopyJob& job) {
   return {};
 }
 
-JobEnd file_sink_end(const CopyJob& job, bool infers_types) {
+JobEnd file_sink_end(const CopyJob& job) {
   const OutputChoice& output = job.output;
   if (output.is_one_file && job.destination.kind == CopyAddress::Kind::kLocal) return local_file_end(job);
   JobEnd end{.plugin = "s3_sink", .plugin_config = job.destination.settings};
@@ -132,10 +134,6 @@ JobEnd file_sink_end(const CopyJob& job, bool infers_types) {
     set_directory(job, settings);
   }
   if (output.format == "parquet") {
-    settings["native_types"] = true;
-    // A directory that has files keeps its types, so an unfinished copy of an earlier release resumes with them.
-    settings["narrow_numbers"] = true;
-    if (infers_types) settings["infer_types"] = true;
     // With the sink's default, a copy at full speed needs almost 200 MiB.
     json::object parquet{{"row_group_size", "8MiB"}};
     if (output.is_one_file) parquet["max_columns"] = kExportColumnsMax;
@@ -156,6 +154,8 @@ void apply_export(CopyJob& job) {
   if (job.reads_sqlite) job.request.source = {.plugin = "sqlite_source", .plugin_config = {{"path", config_literal(job.source.path)}}};
   boost::json::object& source = job.request.source.plugin_config;
   const std::string name = options.tables.empty() ? kQueryTableName : config_literal(options.tables.front());
+  // Exported text is what the server prints.
+  if (job.source.kind == CopyAddress::Kind::kPostgres && job.output.format != "parquet") source["trim_padding"] = false;
   if (!options.query.empty()) source["query"] = config_literal(options.query);
   if (job.reads_sqlite) {
     source["table"] = options.query.empty() ? name : "";

@@ -10,8 +10,8 @@ namespace sluice::app {
 [[nodiscard]] CopyAddress standard_output_address();
 // Sets `output`, `file_format` and `reads_sqlite`, and `table` if no file name gives it. Checks the options of exports.
 [[nodiscard]] Result<void> choose_export(CopyJob& job);
-// The sink of a destination that is no database. `infers_types` is true for an input that has no types of its own.
-[[nodiscard]] JobEnd file_sink_end(const CopyJob& job, bool infers_types);
+// The sink of a destination that is no database.
+[[nodiscard]] JobEnd file_sink_end(const CopyJob& job);
 // Adapts `request` to those choices.
 void apply_export(CopyJob& job);
 // Makes s3_sink keep the files of a one-off copy apart until the command publishes them.

@@ -37,14 +37,6 @@ bool is_pattern_or_list(const CopyJob& job) {
          (job.source.path.find_first_of(kCopyWildcards) != std::string::npos && !fs::exists(job.source.path, ignored));
 }
 
-bool may_hold_several_tables(const CopyJob& job) {
-  std::error_code ignored;
-  if (!job.reads_files_once()) return false;
-  if (is_pattern_or_list(job)) return true;
-  if (job.paths.empty()) return without_data_extension(job.source.path) == job.source.path;
-  return !fs::is_regular_file(job.paths.front(), ignored) || is_zip_file(job.paths.front());
-}
-
 // An earlier release has begun to load all files into one table.
 Result<bool> has_undivided_attempt(const CopyJob& job, const WorkDirectory& work, const std::string& digest) {
   std::error_code ignored;
@@ -253,7 +245,7 @@ class InputChoice {
   }
 
   void show(const std::string& text) const {
-    if (!console_.json()) fmt::print(job_.options.dry_run ? stdout : stderr, "{}", text);
+    if (!console_.json() && job_.options.save.empty()) fmt::print(job_.options.dry_run ? stdout : stderr, "{}", text);
   }
 
   const Console& console_;
@@ -265,6 +257,14 @@ class InputChoice {
 };
 
 }  // namespace
+
+bool may_hold_several_tables(const CopyJob& job) {
+  std::error_code ignored;
+  if (!job.reads_files_once()) return false;
+  if (is_pattern_or_list(job)) return true;
+  if (job.paths.empty()) return without_data_extension(job.source.path) == job.source.path;
+  return !fs::is_regular_file(job.paths.front(), ignored) || is_zip_file(job.paths.front());
+}
 
 Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {
   if (!may_hold_several_tables(job)) return InputListing();

@@ -14,6 +14,7 @@ struct InputTables {
   InputReport report{};
 };
 
+[[nodiscard]] bool may_hold_several_tables(const CopyJob& job);
 // Asks the source for the tables of its input, which it unpacks into the work directory. Empty if the input can only be one table.
 [[nodiscard]] Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work);
 // Selects among those tables, and prints the choice. If there is one, `job` becomes its load and `several` is empty.

@@ -94,7 +94,8 @@ class LoadLoop {
         attempt_(earlier.value_or(CopyAttempt{.run = random_copy_name("copy_loop_"),
                                               .slot = work.slot_name(),
                                               .began = format_rfc3339(system_clock().wall()),
-                                              .is_loop = true})),
+                                              .is_loop = true,
+                                              .edition = job.request.edition})),
         round_(job.options.replace && !resumes_ ? kReplacingRound : kFirstRound) {}
 
   Result<std::optional<ExitCode>> run() {

@@ -105,7 +105,7 @@ bool holds_kind(TypeKind declared, TypeKind surveyed) {
 
 class LoadPlanner {
  public:
-  LoadPlanner(const CopyOptions& options, Survey survey, const TableFacts& table, CopyAddress::Kind destination)
+  LoadPlanner(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination)
       : options_(options), survey_(std::move(survey)), table_(table), destination_(destination) {}
 
   Result<LoadPlan> plan() {
@@ -391,7 +391,7 @@ class LoadPlanner {
   }
 
   const CopyOptions& options_;
-  Survey survey_;
+  InputSurvey survey_;
   const TableFacts& table_;
   CopyAddress::Kind destination_;
   std::vector<Column> columns_;
@@ -400,7 +400,7 @@ class LoadPlanner {
 
 }  // namespace
 
-Result<LoadPlan> plan_load(const CopyOptions& options, Survey survey, const TableFacts& table, CopyAddress::Kind destination) {
+Result<LoadPlan> plan_load(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination) {
   return LoadPlanner(options, std::move(survey), table, destination).plan();
 }
 

@@ -29,6 +29,7 @@ struct LoadPlan {
   std::optional<SelectedFiles> selection{};  // if the survey has listed the files
 };
 
-[[nodiscard]] Result<LoadPlan> plan_load(const CopyOptions& options, Survey survey, const TableFacts& table, CopyAddress::Kind destination);
+[[nodiscard]] Result<LoadPlan> plan_load(const CopyOptions& options, InputSurvey survey, const TableFacts& table,
+                                         CopyAddress::Kind destination);
 
 }  // namespace sluice::app

@@ -22,7 +22,7 @@ constexpr const char* kSourcePlanFile = "plan.json";
 constexpr int kBadRowsBatchRecords = 256;
 
 // The source fills this column, and the planner treats it as any other.
-Result<void> add_file_column(const std::string& name, Survey& survey) {
+Result<void> add_file_column(const std::string& name, InputSurvey& survey) {
   std::vector<std::string> sources(survey.columns.size());
   std::ranges::transform(survey.columns, sources.begin(), &SurveyedColumn::source);
   if (name.empty() || sources.empty()) return {};
@@ -64,7 +64,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
                          {"needs_columns", job.is_sql_load()}};
   if (const json::value files = prepare_selection(job, work, table); !files.is_null()) arguments["files"] = files;
   SLUICE_TRY(const json::value response, endpoints.act(endpoints.source(), "source", "survey", arguments));
-  Survey survey = parsed_as<Survey>(response);
+  InputSurvey survey = parsed_as<InputSurvey>(response);
   // Only a SQL database takes --bad-rows, which the error would suggest.
   if (!job.is_sql_load() && survey.problem) survey.problem->is_bad_row = false;
   if (survey.selection) add_selection_notes(job.options, *survey.selection, survey.notes);
@@ -119,11 +119,8 @@ void apply_plan(const CopyJob& job, const WorkDirectory& work, const CopyAttempt
   load["ledger"] = ledger_setting(job.options, work, *attempt.load);
   settings["load"] = config_literal(json::serialize(load));
   if (attempt.load->table) settings["table"] = config_literal(attempt.load->table->name);
-  const bool is_mysql = job.destination.kind == CopyAddress::Kind::kMysql;
-  const bool is_unplanned = attempt.load->table && attempt.plan.is_null();
-  if (!is_unplanned && (is_mysql || job.destination.kind == CopyAddress::Kind::kPostgres)) settings.emplace("native_types", true);
   // One statement publishes all rows.
-  if (is_mysql) settings.emplace("timeout", "24h");
+  if (job.destination.kind == CopyAddress::Kind::kMysql) settings.emplace("timeout", "24h");
   if (job.options.bad_rows.empty()) return;
   request.sink.connector["failure"] = json::object{{"record", "dead_letter"}, {"dead_letter", json::object{{"max_ratio", 1}}}};
   request.sink.connector["batching"] = json::object{{"max_records", kBadRowsBatchRecords}};

@@ -61,7 +61,7 @@ struct SelectedFiles {
 };
 BOOST_DESCRIBE_STRUCT(SelectedFiles, (), (loaded, known, repeated, unfinished, notes, held))
 
-struct Survey {
+struct InputSurvey {
   std::uint64_t rows = 0;
   std::vector<std::string> notes{};
   std::vector<SurveyedColumn> columns{};
@@ -70,7 +70,7 @@ struct Survey {
   std::optional<SurveyProblem> problem{};
   boost::json::object raw{};  // becomes the source's plan
 };
-BOOST_DESCRIBE_STRUCT(Survey, (), (rows, notes, columns, is_sparse, selection, problem))
+BOOST_DESCRIBE_STRUCT(InputSurvey, (), (rows, notes, columns, is_sparse, selection, problem))
 
 struct InputFile {
   std::string path{};  // percent-encoded

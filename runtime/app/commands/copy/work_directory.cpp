@@ -91,6 +91,7 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .appends = value_field(stored, "appends") == true,
                      .is_loop = value_field(stored, "is_loop") == true,
                      .starts_over = value_field(stored, "starts_over") == true,
+                     .relies_on_edition = value_field(stored, "relies_on_edition") == true,
                      .edition = static_cast<std::int64_t>(number_or_zero(stored, "edition")),
                      .options = options.is_string() ? std::string(options.get_string()) : "",
                      .plan = value_field(stored, "plan"),
@@ -110,6 +111,7 @@ Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
                                    {"load", as_json(attempt.load)},
                                    {"move", attempt.move},
                                    {"edition", attempt.edition},
+                                   {"relies_on_edition", attempt.relies_on_edition},
                                    {"is_loop", attempt.is_loop},
                                    {"starts_over", attempt.starts_over}};
   return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);

@@ -41,11 +41,12 @@ struct CopyAttempt {
   std::string input{};  // see input_digest()
   bool replaces = false;
   bool appends = false;
-  bool is_loop = false;       // of a --follow whose loads have their own attempts
-  bool starts_over = false;   // if its read loses its snapshot; false if a release up to 0.5 began it
-  std::int64_t edition = 0;   // 0 if an earlier release began it
-  std::string options{};      // see plan_options()
-  boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
+  bool is_loop = false;           // of a --follow whose loads have their own attempts
+  bool starts_over = false;       // if its read loses its snapshot; false if a release up to 0.5 began it
+  bool relies_on_edition = true;  // false if a release up to 0.5 began it, whose command set some defaults itself
+  std::int64_t edition = 0;       // 0 if an earlier release began it
+  std::string options{};          // see plan_options()
+  boost::json::value plan{};      // LoadPlan::shown, if the source follows a plan
   std::optional<StagedLoad> load{};
   boost::json::value move{};  // the state of a CopyMove
 };

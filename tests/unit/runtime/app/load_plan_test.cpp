@@ -17,7 +17,7 @@ using testing::HasSubstr;
 
 // Returns "NAME TYPE" for each loaded column, or the error.
 std::string planned_columns(const CopyOptions& options, std::string_view surveyed, std::string_view existing) {
-  const Survey survey{.rows = 1, .columns = parsed_as<std::vector<SurveyedColumn>>(boost::json::parse(surveyed))};
+  const InputSurvey survey{.rows = 1, .columns = parsed_as<std::vector<SurveyedColumn>>(boost::json::parse(surveyed))};
   const TableFacts table{
       .name = "t", .exists = true, .is_ours = true, .columns = parsed_as<std::vector<ColumnFacts>>(boost::json::parse(existing))};
   const auto plan = plan_load(options, survey, table, CopyAddress::Kind::kPostgres);
