@@ -96,6 +96,11 @@ class JsonArray(Container):
         return "[\n" + ",\n".join(map(json_text, rows)) + "\n]\n"
 
 
+class JsonDocument(JsonArray):
+    def file_text(self, rows):
+        return f'{{"count": {len(rows)}, "results": {super().file_text(rows)}}}'
+
+
 class Workbook(Container):
     @staticmethod
     def carries(case):
@@ -319,6 +324,6 @@ WAYS = {"copy_{}_staged": StagedCopy, "copy_{}_direct": DirectCopy, "job_{}_inse
 ROUTES = {name.format(form.__name__.lower()): type(way.__name__, (form, way), {}) for name, way in WAYS.items() for form in (Csv, Json)}
 ROUTES |= {"job_json_events": Events, "access_log": AccessLog, "polling": Polling, "mirror": Mirror, "debezium": Debezium, "connect_rows": ConnectRows}
 ROUTES |= {"copy_database": DatabaseCopy, "copy_database_mysql": MysqlCopy}
-for name, form in {"json_array": JsonArray, "workbook": Workbook, "csv_folder": CsvFolder}.items():
+for name, form in {"json_array": JsonArray, "json_document": JsonDocument, "workbook": Workbook, "csv_folder": CsvFolder}.items():
     ROUTES[f"copy_{name}"] = type("Copy", (form, StagedCopy), {})
-    ROUTES[f"job_{name}"] = type("Job", (form, Job), {"editions": Job.editions[:1], "is_refused": form is Workbook})
+    ROUTES[f"job_{name}"] = type("Job", (form, Job), {"editions": (4,), "is_refused": form is Workbook})
