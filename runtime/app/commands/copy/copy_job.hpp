@@ -14,11 +14,21 @@
 
 namespace sluice::app {
 
+// The files of an input, by their use.
+struct InputReport {
+  boost::json::object tables{};  // the files of each
+  std::vector<SkippedFile> skipped{};
+
+  [[nodiscard]] boost::json::object to_json() const;
+  // A line for each reason.
+  [[nodiscard]] std::string skipped_text() const;
+};
+
 // What choose_input_tables() or a parent has found out about a job's files.
 struct CopyInput {
-  bool lacks_name = false;            // the job's `table` is a placeholder, unless the input has several tables
-  bool is_named_by_file = false;      // the user has not spelt the name in `options.tables`
-  boost::json::object report{};       // as in InputTables
+  bool lacks_name = false;        // the job's `table` is a placeholder, unless the input has several tables
+  bool is_named_by_file = false;  // the user has not spelt the name in `options.tables`
+  InputReport report{};
   std::filesystem::path directory{};  // of a child; see table_loads.hpp
 };
 
@@ -30,10 +40,12 @@ struct CopyJob {
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
-  OutputChoice output{};      // unless the destination is a database
-  std::string file_format{};  // if the destination is one file, one object or standard output
-  bool reads_sqlite = false;  // the source is kLocal, and has no `paths`
-  JobRequest request{};       // the job as --save writes it
+  OutputChoice output{};               // unless the destination is a database
+  std::string file_format{};           // if the destination is one file, one object or standard output
+  bool reads_sqlite = false;           // the source is kLocal, and has no `paths`
+  JobRequest request{};                // the job as --save writes it
+  boost::json::object given_source{};  // the settings of --source-option
+  boost::json::object given_sink{};
 
   CopyInput input{};
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
