@@ -265,8 +265,17 @@ void FileSink::extend_header(const Batch& batch) {
   if (columns.size() == header_columns_) return;
   std::vector<std::string> names(columns.size());
   std::ranges::transform(columns, names.begin(), &TableColumn::name);
-  with_output_errors([&] { output_->set_columns(std::move(names), csv_->header(), context_.wall_us()); });
+  const std::size_t known = output_->position().columns.size();
+  bool has_rotated = false;
+  with_output_errors([&] { has_rotated = output_->set_columns(std::move(names), csv_->header(), context_.wall_us()); });
   header_columns_ = columns.size();
+  // Without rotation, the user expects all rows in one file.
+  if (!has_rotated || known == 0 || known >= columns.size() || config_.rotate.size.bytes > 0 || config_.rotate.interval.count() > 0) return;
+  context_.raise_condition({.code = "file.new_column",
+                            .subject = config_.path,
+                            .text = fmt::format("the new field {:?} changed the header of {}, so the earlier rows are in {}",
+                                                columns[known].name, config_.path, output_->rotated_path(output_->position().sequence - 1)),
+                            .hint = "To keep one file, list the fields in `csv.columns`. Then run `sluice connector acknowledge`."});
 }
 
 void FileSink::encode(const Batch& batch, const Record& record, std::string& out) {

@@ -90,11 +90,13 @@ void Output::rotate_if_header_changed() {
   rotate_for_header();
 }
 
-void Output::set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us) {
+bool Output::set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us) {
   flush(now_us);
-  if (position_.length > 0 && (columns != position_.columns || file_->lacks_header(header))) rotate_for_header();
+  const bool rotates = position_.length > 0 && (columns != position_.columns || file_->lacks_header(header));
+  if (rotates) rotate_for_header();
   position_.columns = std::move(columns);
   options_.header = std::move(header);
+  return rotates;
 }
 
 void Output::rotate_for_header() {

@@ -51,8 +51,8 @@ class Output {
   [[nodiscard]] std::string& pending() { return pending_; }
 
   void flush(std::int64_t now_us);
-  // Flushes, and continues with these CSV columns. A file that has other ones is rotated.
-  void set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us);
+  // Flushes, and continues with these CSV columns. A file that has other ones is rotated, and then the result is true.
+  [[nodiscard]] bool set_columns(std::vector<std::string> columns, std::string header, std::int64_t now_us);
 
   [[nodiscard]] std::string rotated_path(std::uint64_t sequence) const;
   [[nodiscard]] std::string position_path() const { return options_.path + ".position"; }

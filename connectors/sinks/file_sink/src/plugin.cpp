@@ -11,6 +11,8 @@ constexpr sluice::Code kFileSinkCodes[] = {
     {"file.io", sluice::CodeKind::kRetry, "Reading or writing a file failed; the text names it and the reason."},
     {"file.mismatch", sluice::CodeKind::kConflict,
      "The output file does not match file_sink's position file, or belongs to another data directory. The message gives the difference."},
+    {"file.new_column", sluice::CodeKind::kConflict,
+     "A new field started a new CSV file, and the earlier rows were renamed. List the fields in `csv.columns` to keep one file."},
     {"file.no_space", sluice::CodeKind::kRetry,
      "The output file system is full. No records are lost; the sink resumes when space is available."},
 };

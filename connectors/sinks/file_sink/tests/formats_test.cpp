@@ -47,7 +47,9 @@ TEST_F(FileSinkTest, CsvTakesItsColumnsFromTheRecordsAndKeepsThemAfterARestart) 
   flush();
   EXPECT_EQ(folder_.read("out.log"), "a,b\n1,\n2,\"x,y\"\n,\"\"\n");
   write({R"({"a":3})"});
+  EXPECT_TRUE(host().conditions().empty());
   write({R"({"c":4})"});
+  EXPECT_EQ(host().conditions().at(0).code, "file.new_column");
   flush();
   EXPECT_EQ(folder_.read("out.log.000001"), "a,b\n1,\n2,\"x,y\"\n,\"\"\n3,\n");
   EXPECT_EQ(folder_.read("out.log"), "a,b,c\n,,4\n");
