@@ -7,7 +7,6 @@
 #include <bit>
 #include <utility>
 
-#include <sluice/change/table_schema.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/plan/planned_values.hpp"
@@ -16,9 +15,6 @@ namespace sluice::readers {
 namespace {
 
 using ChosenKind = CsvColumns::Choices::Kind;
-
-// Each record has the description.
-constexpr std::size_t kDescribedJsonFieldsMax = 1024;
 
 // A database prints such a value in its own way: TRUE as 1, 19.9 as 19.90, and a time in another zone.
 bool loses_spelling(TypeKind kind) {
@@ -143,25 +139,6 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
     added.survey = std::move(merged[i]);
     set_type(added, surveyed.names[i], conclude(added, all));
   }
-}
-
-void CsvColumns::add_json_file(const SurveyedColumns& surveyed) {
-  for (std::size_t i = 0; i < surveyed.names.size(); ++i) {
-    auto field = std::ranges::find(json_fields_, surveyed.names[i], &JsonField::name);
-    if (field == json_fields_.end() && json_fields_.size() == kDescribedJsonFieldsMax) continue;
-    if (field == json_fields_.end()) field = json_fields_.insert(field, {.name = surveyed.names[i]});
-    const ColumnSurvey::Verdict verdict = surveyed.surveys[i].conclude({}, {.infer_types = true});
-    if (verdict.is_null || field->type.kind == TypeKind::kJson) continue;
-    const bool is_nested = verdict.type.kind == TypeKind::kJson;
-    const std::optional<Type> common =
-        is_nested || field->type.kind == TypeKind::kUnknown ? verdict.type : values::common_type(field->type, verdict.type);
-    const bool differs = field->type.kind != TypeKind::kUnknown && field->type.kind != verdict.type.kind;
-    field->type = common.value_or(Type{.kind = TypeKind::kString});
-    field->is_mixed = field->type.kind == TypeKind::kString && (field->is_mixed || differs || !verdict.forced_by.empty());
-  }
-  TableSchema schema;
-  for (const JsonField& field : json_fields_) schema.columns.push_back({.name = field.name, .type = field.is_mixed ? field.type : Type()});
-  json_description_ = std::ranges::any_of(json_fields_, &JsonField::is_mixed) ? format_table_schema(schema) : "";
 }
 
 void CsvColumns::add_notes(const std::vector<std::string>& notes, const std::string& file) {

@@ -65,10 +65,6 @@ class CsvColumns {
 
   // Adds the survey of a file with rows. Throws Problem, and changes nothing, if its cells contradict the delivered ones.
   void add_file(const SurveyedColumns& surveyed, const CsvLayout& layout);
-  // Adds the survey of a JSON file. It is not stored, because it matters only for the creation of columns.
-  void add_json_file(const SurveyedColumns& surveyed);
-  // Describes the JSON fields of mixed types as text, and leaves the other types to the sink. Empty if there are no such fields.
-  [[nodiscard]] const std::string& json_description() const { return json_description_; }
   // Takes the guesses about a file, for report().
   void add_notes(const std::vector<std::string>& notes, const std::string& file);
   [[nodiscard]] std::shared_ptr<const Layout> add_layout(const SurveyedFile& file, const std::string& name);
@@ -82,12 +78,6 @@ class CsvColumns {
   [[nodiscard]] bool add_row(View& view, std::span<const CsvCell> cells);
 
  private:
-  struct JsonField {
-    std::string name;
-    Type type = {};
-    bool is_mixed = false;
-  };
-
   [[nodiscard]] ColumnSurvey new_survey() const;
   [[nodiscard]] Column& column(const std::string& name);
   [[nodiscard]] Conventions conventions() const;
@@ -105,8 +95,6 @@ class CsvColumns {
 
   CsvOptions options_;
   bool detects_tables_ = false;
-  std::vector<JsonField> json_fields_;
-  std::string json_description_;
   std::map<std::uint64_t, Column> columns_;            // by a hash of the name
   std::deque<std::shared_ptr<const Layout>> layouts_;  // the last one was used last
   std::size_t layout_bytes_ = 0;

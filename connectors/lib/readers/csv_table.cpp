@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/table_schema.hpp>
+
 #include <algorithm>
 #include <system_error>
 #include <utility>
@@ -13,6 +15,26 @@
 #include "connectors/lib/readers/line_input.hpp"
 
 namespace sluice::readers {
+namespace {
+
+constexpr std::uint64_t kCheapSurveyBytes = 1 << 20;
+// Each record has the description.
+constexpr std::size_t kDescribedFieldsMax = 1024;
+
+// Describes the JSON fields of mixed types as text, and leaves the other types to the sink. Empty if there are no such fields.
+std::string describe_mixed_fields(const SurveyedColumns& surveyed) {
+  TableSchema schema;
+  bool has_mixed = false;
+  for (std::size_t i = 0; i < std::min(surveyed.names.size(), kDescribedFieldsMax); ++i) {
+    const ColumnSurvey::Verdict verdict = surveyed.surveys[i].conclude({}, {.infer_types = true});
+    const bool is_mixed = verdict.type.kind == TypeKind::kString && !verdict.forced_by.empty();
+    schema.columns.push_back({.name = surveyed.names[i], .type = is_mixed ? verdict.type : Type()});
+    has_mixed = has_mixed || is_mixed;
+  }
+  return has_mixed ? format_table_schema(schema) : "";
+}
+
+}  // namespace
 
 struct CsvTable::Survey {
   Survey(SurveyInput bytes, Options settings) : input(std::move(bytes)), options(std::move(settings)) {}
@@ -22,6 +44,12 @@ struct CsvTable::Survey {
   SurveyRules rules{.options = options, .keeps_bad_rows = false, .expected = {}, .is_simple = !options.csv.survey};
   SurveyedColumns columns;
   FileSurvey file{input, rules, columns};
+  bool follows_pause = false;
+
+  [[nodiscard]] bool depends_on_rest() const {
+    const RecordList& list = file.recognised().list;
+    return rules.may_continue && (list.is_incomplete || (list.may_start_log && !follows_pause));
+  }
 };
 
 CsvTable::CsvTable(const Options& options, std::string_view name, const Position& start, CsvColumns& columns)
@@ -50,7 +78,8 @@ void CsvTable::begin_survey(SurveyInput input, bool may_continue, bool is_partly
   rules.keeps_bad_rows = options_.csv.keep_bad_rows || (is_partly_read && options_.csv.survey) || expected_ == Expected::kJson;
   rules.expected = columns_.expected_names();
   rules.may_continue = !std::exchange(is_complete_, false) && may_continue;
-  awaits_rest_ = false;
+  survey_->follows_pause = std::exchange(has_paused_, false);
+  awaits_rest_ = awaits_pause_ = false;
 }
 
 void CsvTable::continue_survey() {
@@ -86,7 +115,7 @@ void CsvTable::continue_survey() {
 bool CsvTable::is_expected(const Recognised& found) const {
   if (expected_ == Expected::kJson) return found.kind == Kind::kJson || found.kind == Kind::kLines;
   // A log has no header, although its first lines may look like rows.
-  return found.kind == Kind::kCsv && (expected_ == Expected::kCsv || found.names_columns);
+  return found.kind == Kind::kCsv && (expected_ == Expected::kCsv || found.is_evident_table);
 }
 
 bool CsvTable::adopt_start(const Survey& survey) {
@@ -95,7 +124,8 @@ bool CsvTable::adopt_start(const Survey& survey) {
   if (!is_expected(found)) return survey.file.will_restart();
   if (expected_ != Expected::kJson) return true;
   surveyed_bytes_ = survey.input.size;
-  awaits_rest_ = survey.rules.may_continue && found.list.depends_on_rest;
+  awaits_rest_ = survey.depends_on_rest();
+  awaits_pause_ = awaits_rest_ && found.list.may_start_log;
   if (awaits_rest_ || found.list.member.empty() || recoded_) return !awaits_rest_;
   recoded_ = std::make_unique<Options>(options_);
   recoded_->format = FileFormat::kJsonValues;
@@ -106,14 +136,17 @@ bool CsvTable::adopt_start(const Survey& survey) {
 
 bool CsvTable::stops_input(const Survey& survey) const {
   const Recognised& found = survey.file.recognised();
-  if (expected_ == Expected::kJson) return !found.list.choices.empty() && !(survey.rules.may_continue && found.list.depends_on_rest);
+  if (expected_ == Expected::kJson) return !found.list.choices.empty() && !survey.depends_on_rest();
   return options_.csv.survey && (is_expected(found) || (expected_ == Expected::kCsv && found.kind == Kind::kUnknown));
 }
 
 void CsvTable::adopt(const SurveyedFile& file, const Survey& survey) {
   surveyed_bytes_ = std::max(surveyed_bytes_, file.end_offset);
   if (!file.is_tabular || file.rows == 0) return;
-  if (expected_ == Expected::kJson) return columns_.add_json_file(survey.columns);
+  if (expected_ == Expected::kJson) {
+    description_ = describe_mixed_fields(survey.columns);
+    return;
+  }
   if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv);
   if (options_.csv.survey) set_layout(columns_.add_layout(file, survey.input.shown));
 }
@@ -133,6 +166,7 @@ void CsvTable::forget_layout() {
   surveyed_bytes_ = 0;
   needs_survey_ = true;
   is_csv_ = false;
+  description_.clear();
 }
 
 // Only the first document has the list. The position tells whether it is inside that.
@@ -140,12 +174,10 @@ const Options& CsvTable::options(const Position& start) const {
   return recoded_ && (expected_ != Expected::kJson || start.offset == 0) ? *recoded_ : options_;
 }
 
-std::string_view CsvTable::description() const {
-  return expected_ == Expected::kJson ? std::string_view(columns_.json_description()) : std::string_view();
-}
-
 bool CsvTable::has_seen(std::uint64_t bytes) {
-  needs_survey_ = needs_survey_ || bytes > surveyed_bytes_;
+  // A large document is not read again for each piece that it gains.
+  const bool is_costly = awaits_rest_ && surveyed_bytes_ > kCheapSurveyBytes && bytes < 2 * surveyed_bytes_;
+  if (bytes > surveyed_bytes_) (is_costly ? awaits_pause_ : needs_survey_) = true;
   return !needs_survey_;
 }
 

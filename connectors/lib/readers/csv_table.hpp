@@ -37,7 +37,7 @@ class CsvTable {
   // The connector's, with the format, the encoding and the list of rows that the survey has found.
   [[nodiscard]] const Options& options(const Position& start) const;
   // The value of cdc::kTableSchemaHeader for a JSON file's objects, or empty.
-  [[nodiscard]] std::string_view description() const;
+  [[nodiscard]] std::string_view description() const { return description_; }
   [[nodiscard]] CsvColumns& columns() const { return columns_; }
   [[nodiscard]] const std::shared_ptr<const CsvColumns::Layout>& layout() const { return layout_; }
   [[nodiscard]] bool has_one_column() const { return has_one_column_; }
@@ -47,6 +47,9 @@ class CsvTable {
   [[nodiscard]] bool is_undecided() const { return expected_ != Expected::kCsv && (needs_survey_ || awaits_rest_); }
   // While it is undecided: returns false, and needs a survey again, unless the last one has seen that many bytes.
   [[nodiscard]] bool has_seen(std::uint64_t bytes);
+  // While it is undecided: whether a pause in the input's growth calls for another survey.
+  [[nodiscard]] bool awaits_pause() const { return awaits_pause_; }
+  void survey_after_pause() { needs_survey_ = has_paused_ = true; }
   // While it is undecided: the input has stopped growing.
   void survey_as_complete() { needs_survey_ = is_complete_ = true; }
 
@@ -69,13 +72,17 @@ class CsvTable {
   std::unique_ptr<Survey> survey_;
   std::shared_ptr<const CsvColumns::Layout> layout_;
   std::unique_ptr<Options> recoded_;
+  std::string description_;
   std::uint64_t surveyed_bytes_ = 0;
   Expected expected_ = Expected::kCsv;
   bool needs_survey_ = false;
   bool is_csv_ = false;  // whatever its name
   bool has_one_column_ = false;
   bool awaits_rest_ = false;  // of a JSON document
-  bool is_complete_ = false;  // for the next survey
+  bool awaits_pause_ = false;
+  // For the next survey.
+  bool has_paused_ = false;
+  bool is_complete_ = false;
 };
 
 }  // namespace sluice::readers

@@ -231,6 +231,10 @@ Step Reader::flush(const Flush& flush, Consumer& consumer) {
     csv_table_->survey_as_complete();
     return Step::kRestart;
   }
+  if (withheld_bytes_ > 0 && flush.groups && csv_table_->awaits_pause()) {
+    csv_table_->survey_after_pause();
+    return Step::kRestart;
+  }
   choose_and_feed(/*idle=*/true, flush.end, consumer);
   if (!decoder_) return Step::kMore;
   const Step step = drain(consumer);
@@ -252,7 +256,9 @@ Position Reader::position() const {
 Held Reader::held() const {
   if (decoder_) return decoder_->held();
   const bool only_mark = head_ == "\xEF\xBB\xBF" || head_ == "\xFF\xFE" || head_ == "\xFE\xFF";
-  return {.unfinished_bytes = only_mark ? 0 : head_.size() + withheld_bytes_, .undecided_bytes = head_.size()};
+  return {.unfinished_bytes = only_mark ? 0 : head_.size() + withheld_bytes_,
+          .undecided_bytes = head_.size(),
+          .group = withheld_bytes_ > 0 && csv_table_->awaits_pause()};
 }
 
 }  // namespace sluice::readers

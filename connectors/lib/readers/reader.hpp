@@ -142,7 +142,7 @@ enum class Step : std::uint8_t {
 // What to deliver without waiting for more input.
 struct Flush {
   bool end = false;     // everything; the input cannot be fed further
-  bool groups = false;  // multiline records
+  bool groups = false;  // multiline records, and a JSON document that waits for a pause
 };
 
 // What a reader holds back until more input or a Flush comes.
@@ -150,7 +150,7 @@ struct Held {
   std::uint64_t unfinished_bytes = 0;  // of a line, row, value, block or message
   std::uint64_t undecided_bytes = 0;   // the last bytes fed, while the format is unknown
   std::uint64_t group_end = 0;         // an offset that position() can still move to
-  bool group = false;                  // a multiline record
+  bool group = false;                  // what Flush::groups delivers
   bool message_parts = false;          // see complete_from
 };
 

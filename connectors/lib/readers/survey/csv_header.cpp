@@ -113,6 +113,7 @@ class HeaderSearch {
     if (row.values > 0) {
       chosen_.notes.push_back(fmt::format("Line {} is the header, although it contains numbers.", row.line));
     } else if (sample_.labels(first) == 0 && rows_.size() > first + 1) {
+      chosen_.is_header_assumed = true;
       chosen_.notes.push_back(fmt::format("Line {} is taken as the header.", row.line));
     }
   }

@@ -24,6 +24,7 @@ struct ChosenLayout {
   std::vector<std::string> notes = {};
   std::vector<Choice> other_headers = {};  // for a row of another width
   bool has_header = true;
+  bool is_header_assumed = false;  // nothing tells it from the rows
 };
 
 // The delimiter and the quoting.

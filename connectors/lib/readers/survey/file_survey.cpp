@@ -288,14 +288,18 @@ class FilePass final : private Consumer {
     const bool is_described = options_.csv.delimiter != "auto" || options_.csv.header_line > 0 || !options_.csv.columns.empty();
     const bool has_expected_column = !sample.rows.empty() && std::ranges::count(rules_.expected, sample.rows.front().text) > 0;
     file_.is_tabular = is_certain || is_described || has_expected_column || is_tabular(sample);
-    if (file_.is_tabular) begin_rows(choose_header(question, sample));
+    if (!file_.is_tabular) return;
+    const ChosenLayout chosen = choose_header(question, sample);
+    const bool has_names = (chosen.has_header && !chosen.is_header_assumed) || !options_.csv.columns.empty();
+    recognised_.is_evident_table = has_names && is_tabular(sample);
+    begin_rows(chosen);
   }
 
   void begin_rows(const ChosenLayout& chosen) {
     file_.layout.format = FileFormat::kCsv;
     const CsvLayout& layout = file_.layout.csv = chosen.layout;
     file_.has_header = chosen.has_header;
-    recognised_ = {.kind = Kind::kCsv, .names_columns = chosen.has_header || !options_.csv.columns.empty()};
+    recognised_.kind = Kind::kCsv;
     if (!input_.sheet) note_dialect(layout);
     file_.notes.insert(file_.notes.end(), chosen.notes.begin(), chosen.notes.end());
     // The columns are added only afterwards, because the last ones may have neither a name nor a value.

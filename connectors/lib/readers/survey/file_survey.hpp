@@ -60,7 +60,7 @@ struct Assumptions {
 // What the start of an input has shown.
 struct Recognised {
   Kind kind = Kind::kUnknown;
-  bool names_columns = false;  // a CSV file has a header, or `csv.columns`
+  bool is_evident_table = false;  // whatever its name: it has rows of cells, and a clear header or `csv.columns`
   RecordList list = {};
 };
 

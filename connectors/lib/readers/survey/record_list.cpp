@@ -106,7 +106,7 @@ bool identifies_a_row(const TopMember& member) {
 
 RecordList find_record_list(const SurveyInput& input, bool is_indented) {
   const TopMembers document = read_top_members(input);
-  if (document.is_open()) return {.depends_on_rest = is_indented || !document.has_several_lines()};
+  if (document.is_open()) return {.is_incomplete = is_indented || !document.has_several_lines()};
   const std::vector<TopMember>& members = document.members();
   std::vector<TopMember> lists;
   std::ranges::copy_if(members, std::back_inserter(lists), [](const TopMember& member) {
@@ -124,7 +124,7 @@ RecordList find_record_list(const SurveyInput& input, bool is_indented) {
       return Choice{fmt::format("the rows are in \"{}\"", list.name), {"array_field=" + list.name}};
     });
     choices.push_back({"the document is one row", {"array_field=."}});
-    return {.choices = std::move(choices), .depends_on_rest = document.is_one_whole_line()};
+    return {.choices = std::move(choices), .may_start_log = document.is_one_whole_line()};
   }
   std::vector<std::string> others;
   for (const TopMember& member : members) {
@@ -133,7 +133,7 @@ RecordList find_record_list(const SurveyInput& input, bool is_indented) {
   return {.member = name,
           .note = fmt::format("The rows are the objects in \"{}\"{}{}. array_field=. loads the document as one row.", name,
                               others.empty() ? "" : ", without ", fmt::join(others, ", ")),
-          .depends_on_rest = document.is_one_whole_line()};
+          .may_start_log = document.is_one_whole_line()};
 }
 
 }  // namespace sluice::readers

@@ -14,7 +14,8 @@ struct RecordList {
   std::string member = {};  // as the setting `array_field`; empty if the input's top-level values are the rows
   std::string note = {};
   std::vector<Choice> choices = {};  // if the document has several lists, and none has a usual name
-  bool depends_on_rest = false;      // the document is incomplete, or may be the first line of a log
+  bool is_incomplete = false;        // the document has no end yet
+  bool may_start_log = false;        // the document is one whole line
 };
 
 // Reads the input's first top-level value. Unless the input `is_indented`, a value that is open at a line's end is a torn line.

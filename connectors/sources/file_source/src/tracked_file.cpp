@@ -15,6 +15,9 @@ namespace {
 constexpr std::uint64_t kTrustModifiedTimeNs = 1'000'000'000;
 // A one-off job counts a file as growing for this long after its last change.
 constexpr std::uint64_t kGrowingNs = 2'000'000'000;
+// A JSON document is surveyed again after such a pause. It grows with the size, which limits the surveys' share of the time.
+constexpr std::uint64_t kDocumentPauseNs = 1'000'000'000;
+constexpr std::uint64_t kDocumentPauseNsPerByte = 100;
 
 const char* format_clause(readers::ReadError::Cause cause) {
   if (cause == readers::ReadError::Cause::kCsv) return " as CSV";
@@ -78,8 +81,10 @@ Flush TrackedFile::due_flush(const Now& now) const {
   if (content_.is_compressed()) return {.partial_line = true, .multiline = true, .file_size = UINT64_MAX};
   const std::uint64_t quiet_ns = now.monotonic_ns - quiet_since_ns_;
   const bool abandoned = (is_rotated() || (scanner_ && scanner_->awaits_successor())) && quiet_ns >= options_.rotated_wait_ns;
+  const std::uint64_t pause_ns =
+      csv_table_.is_undecided() ? kDocumentPauseNs + (status_.size * kDocumentPauseNsPerByte) : options_.multiline_timeout_ns;
   return {.partial_line = abandoned || (options_.partial_line_wait_ns && unmodified_ns(now) >= *options_.partial_line_wait_ns),
-          .multiline = abandoned || quiet_ns >= options_.multiline_timeout_ns,
+          .multiline = abandoned || quiet_ns >= pause_ns,
           .file_size = status_.size};
 }
 

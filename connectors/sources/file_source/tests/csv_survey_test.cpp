@@ -234,6 +234,7 @@ TEST_F(FileSourceDetectsTables, ALogStaysLines) {
   start_detecting();
   for (const auto& [name, lines] : std::map<std::string, Lines>{{"a.txt", {"2026-03-01,INFO,1", "2026-03-02,WARN,2", "2026-03-02,WARN,3"}},
                                                                 {"b.txt", {"Started, at last", "Waiting, again", "Stopped, for now"}},
+                                                                {"b2.txt", {"INFO|main|starting", "INFO|main|port 80", "WARN|db|slow"}},
                                                                 {"c.log", {"id,n", "1,2", "3,4"}},
                                                                 {"d", {"id,n", "1,2", "3,4"}},
                                                                 {"e.json", {R"({"a":1,)", R"({"a":2})", "panic"}}}) {
@@ -259,18 +260,45 @@ TEST_F(FileSourceDetectsTables, TheListOfAGrowingDocumentGivesTheRows) {
   EXPECT_EQ(problems(), "");
 }
 
-TEST_F(FileSourceDetectsTables, ALineWithAListWaitsUntilItIsClearWhetherItBeginsALog) {
+TEST_F(FileSourceDetectsTables, ALineWithAListIsADocumentUnlessAnotherLineFollowsSoon) {
   const std::string line = R"({"level":"info","items":[{"n":1}]})";
   folder_.write("log.json", line + "\n");
   folder_.write("page.json", line + "\n");
   start_detecting();
   EXPECT_EQ(drain(), Lines{});
   folder_.append("log.json", "{}\n");
-  EXPECT_EQ(read_later(), (Lines{line, "{}"}));
-  host().advance(std::chrono::minutes(6));
-  EXPECT_EQ(drain(), Lines{R"({"n":1})"});
+  Lines lines = read_later();
+  std::ranges::sort(lines);
+  EXPECT_EQ(lines, (Lines{line, R"({"n":1})", "{}"}));
   folder_.append("page.json", line + "\n");
   EXPECT_EQ(read_later(), Lines{line});
+}
+
+TEST_F(FileSourceDetectsTables, EachVersionOfARewrittenDocumentArrives) {
+  start_detecting();
+  for (const std::string row : {R"({"n":1})", R"({"n":22})", R"({"n":3})"}) {
+    folder_.write("status.json", R"({"results":[)" + row + "]}\n");
+    EXPECT_EQ(read_later(), Lines{});
+    EXPECT_EQ(read_later(), Lines{row});
+  }
+}
+
+TEST_F(FileSourceDetectsTables, ALargeDocumentIsSurveyedAgainAfterAPause) {
+  folder_.write("a.json", "{\n\"results\":[{\"n\":1}," + std::string(1'200'000, ' ') + R"({"n":2})");
+  start_detecting();
+  EXPECT_EQ(read_later(), Lines{});
+  folder_.append("a.json", "]}\n");
+  EXPECT_EQ(read_later(), Lines{});
+  Lines lines = read_later();
+  std::ranges::copy(read_later(), std::back_inserter(lines));
+  EXPECT_EQ(lines, (Lines{R"({"n":1})", R"({"n":2})"}));
+  EXPECT_EQ(problems(), "");
+}
+
+TEST_F(FileSourceDetectsTables, ADelimiterInTheSettingsMakesNoTableOfPlainText) {
+  folder_.write("a.txt", "started the export\nwrote 1 row\ndone\n");
+  start_on("*", R"(, "format": "auto", "csv": {"infer_types": true, "survey": true, "delimiter": ";"}, "detect_tables": true)");
+  EXPECT_EQ(drain(), (Lines{"started the export", "wrote 1 row", "done"}));
 }
 
 TEST_F(FileSourceDetectsTables, ADocumentWithSeveralListsNamesTheSetting) {
@@ -284,8 +312,10 @@ TEST_F(FileSourceDetectsTables, OnlyAJsonFieldOfMixedTypesIsDescribed) {
   folder_.write("a.jsonl", "{\"id\":1,\"zip\":10115}\n{\"id\":2.5,\"zip\":null}\n");
   start_detecting();
   EXPECT_EQ(next_description(), "");
-  folder_.write("b.jsonl", "{\"id\":3,\"zip\":\"01067\"}\n");
+  folder_.write("b.jsonl", "{\"id\":3,\"zip\":\"01067\"}\n{\"id\":4,\"zip\":10115}\n");
   EXPECT_NE(next_description().find(R"(struct<"id":auto,"zip":string>)"), std::string::npos);
+  folder_.write("c.jsonl", "{\"zip\":20095}\n");
+  EXPECT_EQ(next_description(), "");
 }
 
 TEST_F(FileSourceDetectsTables, AWorkbookNamesTheCommandThatReadsIt) {
