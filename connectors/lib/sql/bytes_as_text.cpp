@@ -5,12 +5,10 @@
 
 #include <fmt/format.h>
 
-#include <sluice/change/table_schema.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -23,26 +21,21 @@ std::string_view text_of_field(const mirror::Field& field) {
 }  // namespace
 
 // The field has the name of its target column, and its value has the source's name.
-bool BytesAsText::is_binary(const mirror::RowChange& change, const TableSchema* described, const mirror::Field& field) {
-  if (!native_types_ && !has_database_text(change)) return false;
-  if (const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr)
-    return column->type.kind == TypeKind::kBinary;
-  if (change.source_columns != source_columns_) {
-    columns_ = describe_columns(change.source_columns);
-    source_columns_ = change.source_columns;
-  }
-  auto source = std::ranges::find(columns_, field.value.key(), &ColumnDescription::name);
-  if (source == columns_.end()) source = std::ranges::find(columns_, field.name, &ColumnDescription::name);
-  return source != columns_.end() && type_of(*source).kind == TypeKind::kBinary;
+bool BytesAsText::is_binary(const rows::Description& row, const mirror::Field& field) const {
+  if (!native_types_ && !row.has_database_text) return false;
+  if (const rows::Column* const column = row.find_declared(field.name)) return column->type.kind == TypeKind::kBinary;
+  const rows::Column* column = row.find_native(field.value.key());
+  if (column == nullptr) column = row.find_native(field.name);
+  return column != nullptr && column->is_native_binary;
 }
 
-void BytesAsText::convert(mirror::RowChange& change, const TableSchema* described, const IsText& is_text) {
-  if (described == nullptr && change.source_columns.empty()) return;
+void BytesAsText::convert(mirror::RowChange& change, const rows::Description& row, const IsText& is_text) {
+  if (!row.is_declared && !row.has_native_types()) return;
   used_documents_ = 0;
   for (auto* const fields : {&change.values, &change.match}) {
     for (mirror::Field& field : *fields) {
       const bool may_be_bytes = !field.is_payload && text_of_field(field).starts_with("\\x");
-      if (may_be_bytes && is_text(field.name) && is_binary(change, described, field)) convert(field);
+      if (may_be_bytes && is_text(field.name) && is_binary(row, field)) convert(field);
     }
   }
 }

@@ -6,11 +6,11 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include <sluice/change/table.hpp>
 #include <sluice/mirror/bulk_operation.hpp>
 #include <sluice/mirror/row_change.hpp>
+
+#include "connectors/lib/rows/description.hpp"
 
 namespace sluice::sql {
 
@@ -23,10 +23,10 @@ class BytesAsText {
   BytesAsText(std::string_view error_code, bool native_types) : error_code_(error_code), native_types_(native_types) {}
 
   // Converts the binary values for text columns. Call it once for a change. The values are valid
-  // until the next call. Throws RecordError if the bytes are not UTF-8. `described` may be null.
-  void convert(mirror::RowChange& change, const TableSchema* described, const IsText& is_text);
+  // until the next call. Throws RecordError if the bytes are not UTF-8.
+  void convert(mirror::RowChange& change, const rows::Description& row, const IsText& is_text);
   // Whether `convert` takes the field's values for bytes.
-  [[nodiscard]] bool is_binary(const mirror::RowChange& change, const TableSchema* described, const mirror::Field& field);
+  [[nodiscard]] bool is_binary(const rows::Description& row, const mirror::Field& field) const;
 
   // Converts the JSON `value` of a bulk change for a text column of `table`. Returns false if its bytes are not UTF-8.
   [[nodiscard]] static bool convert(const mirror::TrackedTable& table, std::string_view column, std::string& value);
@@ -36,8 +36,6 @@ class BytesAsText {
 
   const std::string_view error_code_;
   const bool native_types_;
-  std::string source_columns_;  // the header that `columns_` decodes
-  std::vector<ColumnDescription> columns_;
   std::deque<JsonDocument> documents_;
   std::size_t used_documents_ = 0;
 };

@@ -1,31 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sluice/change/column_options.hpp>
-#include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
+
+#include "connectors/lib/rows/description.hpp"
 
 namespace sluice::sql {
 
 // Reads cdc::kColumnOptionsHeader. Throws RecordError if the header is not JSON.
 class ColumnOptions {
  public:
-  // `header` may be empty, and `described` null. Both outlive the object.
-  ColumnOptions(std::string_view header, const TableSchema* described) : described_(described) {
-    if (!header.empty() && described != nullptr) columns_ = document_.parse(header);
+  // `row` outlives the object.
+  explicit ColumnOptions(const rows::Description& row) : row_(row) {
+    if (!row.column_options.empty()) columns_ = document_.parse(row.column_options);
   }
 
   // The result does not exist if the column lacks the option.
   [[nodiscard]] JsonValue find(std::string_view column, std::string_view option) const {
     std::size_t position = 0;
     for (const JsonValue options : columns_) {
-      if (position < described_->columns.size() && described_->columns[position++].name == column) return options[option];
+      if (position < row_.columns.size() && row_.columns[position++].name == column) return options[option];
     }
     return {};
   }
 
  private:
-  const TableSchema* described_;
+  const rows::Description& row_;
   JsonDocument document_;
   JsonValue columns_;
 };

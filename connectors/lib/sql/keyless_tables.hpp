@@ -6,6 +6,7 @@
 
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/rows/description.hpp"
 #include "connectors/lib/sql/upsert_codes.hpp"
 #include "connectors/lib/upserts/keyless_rows.hpp"
 
@@ -17,11 +18,12 @@ class KeylessTables {
   KeylessTables(const Context& context, std::string_view setup_error, bool is_strict)
       : rows_(context, kNoKeyCode, kHint, is_strict), setup_error_(setup_error) {}
 
-  // Returns if the sink may append the row. `declared` may be null.
-  void admit(const TableSchema* declared, std::string_view table) {
-    if (rows_.admit(declared, table)) return;
+  // Returns if the sink may append the row. `keyless` describes a table without a key, or is null.
+  void admit(const rows::Description* keyless, std::string_view table) {
+    const TableSchema source{.has_database_text = keyless != nullptr && (keyless->is_from_database || !keyless->table.empty())};
+    if (rows_.admit(keyless != nullptr ? &source : nullptr, table)) return;
     const std::string text = "table " + std::string(table) + " has no primary key to upsert by";
-    if (declared == nullptr) throw ConnectorError(setup_error_, text, {.hint = kHint});
+    if (keyless == nullptr) throw ConnectorError(setup_error_, text, {.hint = kHint});
     throw ConfigError("/key_columns", text, kHint);
   }
 

@@ -18,9 +18,7 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
   events_.encoding().check_row(record);
   row_.values.clear();
   row_.match.clear();
-  row_.has_postgres_text = header_or_empty(record, cdc::kValuesHeader) == "postgres_text";
   row_.table = table_or(topic);
-  row_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   row_.operation = settings_.mode == Mode::kInsert ? ChangeOperation::kInsert : ChangeOperation::kUpsert;
   if (settings_.follow_description) follow_description(record);
   if (record.is_tombstone()) {
@@ -51,15 +49,14 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
 }
 
 void RecordDecoder::follow_description(const Record& record) {
-  const TableSchema* const description = descriptions_.read(record);
-  if (description == nullptr || description->name.empty()) reject("the record has no description that names its table");
-  const std::string_view name = description->name;
+  const rows::Description& description = describer_.describe(record);
+  if (description.table.empty()) reject("the record has no description that names its table");
+  const std::string_view name = description.table;
   const std::size_t dot = name.find('.');
   row_.schema = name.substr(0, dot == std::string_view::npos ? 0 : dot);
   row_.table = name.substr(dot + 1);
-  row_.source_columns = {};
   const bool needs_key = settings_.mode != Mode::kInsert || record.is_tombstone();
-  if (needs_key && std::ranges::none_of(description->columns, &TableColumn::key)) reject("the record's description has no key");
+  if (needs_key && description.key.empty()) reject("the record's description has no key");
   if (settings_.mode != Mode::kUpdate) return;
   row_.operation = ChangeOperation::kUpdate;
   row_.row_may_be_missing = true;

@@ -5,8 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include <sluice/change/table_schema.hpp>
-
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/session.hpp"
 #include "connectors/lib/sql/sink_settings.hpp"
 #include "connectors/lib/sql/target_column.hpp"
@@ -33,7 +32,7 @@ class RecordDecoder {
   const Dialect dialect_;
   const SinkSettings& settings_;
   mirror::ChangeDecoder events_;
-  TableSchemaReader descriptions_;
+  rows::Describer describer_;
   JsonDocument payload_;
   JsonDocument key_;
   JsonValue key_object_;       // parsed at its first use

@@ -13,7 +13,6 @@
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
 
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sql/usual_values.hpp"
 #include "connectors/lib/sql/value_check.hpp"
@@ -54,13 +53,10 @@ bool loses_spelling(JsonValue value, TypeKind kind) {
          !values::split_number(text, values::NumberSyntax::kJson);
 }
 
-bool loses_described_text(const Field& field, TypeKind kind, const TableSchema* described) {
-  const TableColumn* const column = described != nullptr && values::loses_text(field.value, kind) ? described->find(field.name) : nullptr;
-  return column != nullptr && column->type.kind == TypeKind::kString;
-}
-
-bool has_notation(const Type& type) {
-  return type.notation || std::ranges::any_of(type.children, has_notation);
+bool loses_described_text(const Field& field, TypeKind kind, const rows::Description* row) {
+  if (row == nullptr || !row->is_declared || !values::loses_text(field.value, kind)) return false;
+  const Type* const type = row->declared_type(field.name);
+  return type != nullptr && type->kind == TypeKind::kString;
 }
 
 // Rewrites other spellings that the servers accept, such as TRUE, +.5, a UUID without hyphens, or a time that ends with UTC.
@@ -100,17 +96,16 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
   }
 }
 
-std::vector<std::string> RowFitter::fit_row(RowChange& change, const TableSchema* described) {
-  const bool has_database_text = sql::has_database_text(change);
+std::vector<std::string> RowFitter::fit_row(RowChange& change, const rows::Description& row) {
+  const bool has_database_text = row.has_database_text;
   if (settings_.load.has_plan()) {
     start_row(settings_.load_target);
-    for (Field& field : change.values) fit_loaded(field, has_database_text, described);
+    for (Field& field : change.values) fit_loaded(field, row);
     return add_originals(change.values);
   }
   start_row(change.table);
-  const bool has_notations = described != nullptr && std::ranges::any_of(described->columns, has_notation, &TableColumn::type);
   for (std::vector<Field>* const fields : {&change.match, &change.values}) {
-    const bool is_plain_json = syntax_ == ValueSyntax::kPostgres && described == nullptr && !has_database_text && fields == &change.values;
+    const bool is_plain_json = syntax_ == ValueSyntax::kPostgres && !row.is_declared && !has_database_text && fields == &change.values;
     for (Field& field : *fields) {
       const Column* const column = field.column;
       if (column == nullptr || !column->chosen || !settings_.fits_values()) continue;
@@ -121,9 +116,9 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, const TableSchema
         if (values::decode_scalar(field.bytes, column->storage, value_) != Fit::kExact) throw values::key_misfit(table_, column->name);
         field.bytes = next_text() = value_.text;
       }
-      const TableColumn* const source = has_notations ? described->find(field.name) : nullptr;
-      const Fit result = source != nullptr ? fit(field, values::with_notation(column->storage, source->type), has_database_text, described)
-                                           : fit(field, column->storage, has_database_text, described);
+      const rows::Column* const source = row.has_notations ? row.find_declared(field.name) : nullptr;
+      const Fit result = source != nullptr ? fit(field, values::with_notation(column->storage, source->type), has_database_text, &row)
+                                           : fit(field, column->storage, has_database_text, &row);
       if (result <= Fit::kRespelled) continue;
       if (column->is_key || fields == &change.match) throw values::key_misfit(table_, column->name);
     }
@@ -131,32 +126,32 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, const TableSchema
   return add_originals(change.values);
 }
 
-bool RowFitter::forbids_rounding(const Column& column, const RowChange& change) const {
+bool RowFitter::forbids_rounding(const Column& column, const rows::Description& row) const {
   if (settings_.allow_rounding || column.generated || !may_round(column)) return false;
   if (settings_.mode == Mode::kCdc || settings_.load.has_plan()) return true;
   if (column.chosen && settings_.fits_values()) return false;
-  return !column.is_approximate || !settings_.allow_approximation || !change.source_columns.empty();
+  return !column.is_approximate || !settings_.allow_approximation || row.has_native_types();
 }
 
-const Field* RowFitter::find_rounded(const std::vector<Field>& fields, const RowChange& change) const {
-  const bool has_database_text = sql::has_database_text(change);
+const Field* RowFitter::find_rounded(const std::vector<Field>& fields, const rows::Description& row) const {
   const auto found = std::ranges::find_if(fields, [&](const Field& field) {
-    return field.column != nullptr && forbids_rounding(*field.column, change) &&
-           check_fit(field.value, *field.column, has_database_text) == Fit::kRounded;
+    return field.column != nullptr && forbids_rounding(*field.column, row) &&
+           check_fit(field.value, *field.column, row.has_database_text) == Fit::kRounded;
   });
   return found == fields.end() ? nullptr : &*found;
 }
 
 // A load keeps an original only where Sluice chose the column's type for such values. The server judges any other misfit.
-void RowFitter::fit_loaded(Field& field, bool has_database_text, const TableSchema* described) {
+void RowFitter::fit_loaded(Field& field, const rows::Description& row) {
   if (field.column == nullptr) return;
+  const bool has_database_text = row.has_database_text;
   const Column& column = *field.column;
   if (column.storage.kind == TypeKind::kJson && settings_.load.sends_text(field.name)) return;
   const Field given = field;
   const bool is_chosen = column.chosen && settings_.fits_values();
   Fit result = Fit::kExact;
   if (is_chosen || (syntax_ == ValueSyntax::kMysql && column.storage.kind == TypeKind::kJson)) {
-    result = fit(field, column.storage, has_database_text, described);
+    result = fit(field, column.storage, has_database_text, &row);
   } else if (column.kind == TypeKind::kBinary) {
     result = fit(field, {.kind = TypeKind::kBinary}, has_database_text);
   } else if (column.kind == TypeKind::kList && column.base_type == "bytea[]" && field.value.kind() == JsonKind::kArray) {
@@ -184,7 +179,7 @@ std::string& RowFitter::next_text() {
   return text;
 }
 
-Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_database_text, const TableSchema* described) {
+Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_database_text, const rows::Description* row) {
   const TypeKind kind = storage.kind;
   if (!field.value.exists() || field.value.is_null() || (kind == TypeKind::kBinary && has_database_text)) return Fit::kExact;
   if (kind == TypeKind::kInt64 && field.value.as_int64()) return Fit::kExact;
@@ -195,7 +190,7 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   }
   // MySQL stores its own zero dates, and times beyond a day.
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
-  if (result == Fit::kExact && !has_database_text && (loses_spelling(field.value, kind) || loses_described_text(field, kind, described)))
+  if (result == Fit::kExact && !has_database_text && (loses_spelling(field.value, kind) || loses_described_text(field, kind, row)))
     result = Fit::kRounded;
   if (result == Fit::kExact && !storage.notation && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
   if (result != Fit::kExact) note_misfit(field, result);

@@ -9,10 +9,10 @@
 #include <string_view>
 #include <vector>
 
-#include <sluice/change/table.hpp>
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
+#include "connectors/lib/rows/description.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 
 namespace sluice::sql {
@@ -31,15 +31,15 @@ class RowFitter {
       : settings_(settings), syntax_(syntax), report_(context) {}
 
   // Fits a row outside `cdc` mode to the columns whose type the sink chose. Returns as add_originals does. Throws RecordError.
-  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, const TableSchema* described);
+  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, const rows::Description& row);
   // Whether the settings forbid the server to round this row's value for the column, which the fitter has left unchanged.
-  [[nodiscard]] bool forbids_rounding(const Column& column, const RowChange& change) const;
+  [[nodiscard]] bool forbids_rounding(const Column& column, const rows::Description& row) const;
   // The first such value that the server would round, or null.
-  [[nodiscard]] const Field* find_rounded(const std::vector<Field>& fields, const RowChange& change) const;
+  [[nodiscard]] const Field* find_rounded(const std::vector<Field>& fields, const rows::Description& row) const;
 
   void start_row(std::string_view table);
   // Gives the field the nearest value that `storage` holds.
-  values::Fit fit(Field& field, const values::Storage& storage, bool has_database_text, const TableSchema* described = nullptr);
+  values::Fit fit(Field& field, const values::Storage& storage, bool has_database_text, const rows::Description* row = nullptr);
   // Call before replacing the field's value in another way.
   void note_misfit(const Field& field, values::Fit fit) { misfits_.push_back({.column = field.column, .value = field.value, .fit = fit}); }
   // Adds and reports the originals since the last call, and a null for the other fields' columns of originals. Returns the columns that the
@@ -53,7 +53,7 @@ class RowFitter {
     values::Fit fit;
   };
 
-  void fit_loaded(Field& field, bool has_database_text, const TableSchema* described);
+  void fit_loaded(Field& field, const rows::Description& row);
   [[nodiscard]] std::string& next_text();
   [[nodiscard]] Field& original_field(const Column& column, std::vector<Field>& fields);
 

@@ -4,10 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include <sluice/change/column_options.hpp>
-
 #include "connectors/lib/sql/mirror/mirror.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::sql {
@@ -26,54 +23,51 @@ PlanRules plan_rules(const SinkSettings& settings, PlanRules released, bool (*is
   return rules;
 }
 
-const TableSchema* RowPreparer::read_description(const Record& record, const RowChange& change) {
-  if (!settings_.follow_description && (!settings_.create_tables || !settings_.payload_column.empty())) return nullptr;
+rows::Rules RowPreparer::description_rules() const {
   const bool copies_source_table = planner_.rules().copies_source_table;
-  if (header_or_empty(record, cdc::kTableSchemaHeader).empty()) {
-    if (copies_source_table && !change.source_columns.empty()) return nullptr;
-    const auto has_field = [&](std::string_view name) { return std::ranges::count(change.values, name, &Field::name) > 0; };
-    // A database's columns describe the rows inside an envelope.
-    const bool may_be_envelope =
-        copies_source_table ? !header_or_empty(record, cdc::kConnectColumnsHeader).empty() : !record.headers().empty();
-    if (may_be_envelope && has_field("op") && has_field("source")) return nullptr;
-  }
-  return settings_.native_types && !copies_source_table ? schemas_.read_closest(record) : schemas_.read(record);
+  const bool has_fields = settings_.payload_column.empty();
+  return {.declares = settings_.follow_description || (settings_.create_tables && has_fields),
+          .reads_native_types = !settings_.follow_description && has_fields,
+          .prefers_native_types = copies_source_table,
+          .uses_closest_types = settings_.native_types && !copies_source_table,
+          .reads_column_options = settings_.follow_description,
+          .declared_name = [rule = database_.names](std::string_view name) {
+            return rule.is_possible(name) ? std::string(name) : rule.replacement(name);
+          }};
 }
 
 void RowPreparer::adapt_table(RowChange& change) {
   if (!settings_.create_tables || settings_.load.has_plan()) return;
   const PlannedTable* table = tables_.find(change);
-  if (planner_.has_untyped_null(change, source_.declared, table)) {
+  if (planner_.has_untyped_null(change, *row_, table)) {
     // Someone may have added the column, and the null must then replace its value.
     if (table != nullptr && reloaded_.emplace(change.schema, change.table).second) {
       tables_.reload(change);
       table = tables_.find(change);
     }
-    planner_.drop_untyped_nulls(change, source_.declared, table);
+    planner_.drop_untyped_nulls(change, *row_, table);
   }
-  if (table == nullptr || !planner_.plan(change, source_.declared, table, source_.may_widen).is_empty()) tables_.adapt(change, source_);
+  if (table == nullptr || !planner_.plan(change, *row_, table).is_empty()) tables_.adapt(change, *row_);
 }
 
 void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
   if (const PlannedTable* const table = tables_.find(change)) {
     key_ = table->key_names();
   } else {
-    key_ = planner_.new_key(change, source_.declared);
+    key_ = planner_.new_key(change, *row_);
     for (std::string& name : key_) {
       if (!database_.names.is_possible(name)) name = database_.names.replacement(name);
     }
   }
   if (!key_.empty()) return;
   upserts::reject_hidden_key(record);
-  const TableSchema* described = source_.declared;
-  if (described == nullptr && settings_.create_tables && !change.source_columns.empty() && !record.has_key())
-    described = schemas_.read(record);
-  if (record.is_tombstone() || (described != nullptr && std::ranges::any_of(described->columns, &TableColumn::key))) described = nullptr;
+  const bool is_native = !row_->is_declared && settings_.create_tables && row_->has_native_types() && !record.has_key();
+  if (is_native) row_->check_native_types();
+  const bool lacks_key = is_native ? row_->native_key.empty() : row_->is_declared && row_->key.empty();
   // A database's row with a record key comes from a table that has a key.
-  if (described != nullptr && described->has_database_text && record.has_key()) described = nullptr;
-  if (described == nullptr && tables_.find(change) == nullptr)
-    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
-  keyless_.admit(described, change.table);
+  const bool is_keyless = lacks_key && !record.is_tombstone() && !(row_->is_from_database && record.has_key());
+  if (!is_keyless && tables_.find(change) == nullptr) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  keyless_.admit(is_keyless ? row_ : nullptr, change.table);
   change.operation = ChangeOperation::kInsert;
 }
 
@@ -87,24 +81,18 @@ void RowPreparer::adapt_without_record_key(RowChange& change, std::size_t fields
 }
 
 bool RowPreparer::prepare(const Record& record, RowChange& change) {
-  source_ = {};
   const ReservedColumns::Test is_reserved = [&](std::string_view name) { return tables_.is_reserved(change, name); };
-  if (settings_.mode == Mode::kCdc) {
-    reserved_.rename(change, nullptr, is_reserved);
-    const bool has_types = planner_.rules().copies_source_table || has_debezium_schema(change);
+  const bool is_event = settings_.mode == Mode::kCdc;
+  row_ = is_event ? &describer_.describe(change) : &describer_.describe(record, change.values);
+  if (!is_event) names_.rename(change, database_.names);
+  if (reserved_.rename(change, is_reserved)) row_ = &describer_.rename_last(is_reserved, unreserved_name);
+  if (is_event) {
+    const bool has_types = planner_.rules().copies_source_table || row_->native_types == rows::NativeTypes::kFields;
     if (has_types && change.operation != ChangeOperation::kTruncate) adapt_table(change);
     return true;
   }
-  if (!settings_.payload_column.empty()) change.source_columns = {};
-  source_.declared = names_.rename(change, read_description(record, change), database_.names);
-  source_.declared = reserved_.rename(change, source_.declared, is_reserved);
-  if (database_.renames_reserved_tables && is_system_column(change.table) && source_.declared != nullptr &&
-      !header_or_empty(record, cdc::kTableSchemaHeader).empty())
+  if (database_.renames_reserved_tables && row_->is_declared_by_source && is_system_column(change.table))
     change.table = system_column_replacement(change.table);
-  // Before edition 3, PostgreSQL follows only the types that a source declares, and not those of a decoder.
-  if (source_.declared != nullptr && !planner_.rules().follows_values)
-    source_.may_widen = !header_or_empty(record, cdc::kTableSchemaHeader).empty();
-  if (settings_.follow_description) source_.column_options = header_or_empty(record, cdc::kColumnOptionsHeader);
   tables_.match_names(change);
   if (!settings_.follow_description) {
     key_ = settings_.key_columns;
@@ -112,7 +100,7 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
       if (is_reserved(name)) name = unreserved_name(name);
     }
   } else {
-    key_ = key_names(source_.declared->columns);
+    key_ = row_->key;
   }
   // The key alone would create a table without its other columns.
   if (record.is_tombstone() && tables_.find(change) == nullptr) {

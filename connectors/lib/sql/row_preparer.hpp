@@ -7,8 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include <sluice/change/table_schema.hpp>
-
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/keyless_tables.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 #include "connectors/lib/sql/stored_names.hpp"
@@ -17,13 +16,6 @@
 namespace sluice::sql {
 
 class Mirror;
-
-// What a record says about its row's columns.
-struct RowSource {
-  const TableSchema* declared = nullptr;  // with the stored names
-  std::string_view column_options = {};   // the value of cdc::kColumnOptionsHeader
-  bool may_widen = true;
-};
 
 // The tables of a database server.
 class TableEditor {
@@ -35,7 +27,7 @@ class TableEditor {
   // Makes the next call of find read the table again.
   virtual void reload(const RowChange& change) = 0;
   // Locks the table against other workers, reads it again, and carries out the planner's plan. It may throw RepeatTransaction.
-  virtual void adapt(const RowChange& change, const RowSource& source) = 0;
+  virtual void adapt(const RowChange& change, const rows::Description& row) = 0;
   // Whether the database keeps this name for a column of its own.
   [[nodiscard]] virtual bool is_reserved(const RowChange& change, std::string_view name) = 0;
   // Gives fields the names of existing columns that the server has spelled differently.
@@ -65,10 +57,10 @@ class RowPreparer {
   // `change` is the decoder's last result. Returns false if it needs no statement. Throws RecordError and ConnectorError.
   [[nodiscard]] bool prepare(const Record& record, RowChange& change);
   // Of the last prepared row.
-  [[nodiscard]] const RowSource& source() const { return source_; }
+  [[nodiscard]] const rows::Description& description() const { return *row_; }
 
  private:
-  [[nodiscard]] const TableSchema* read_description(const Record& record, const RowChange& change);
+  [[nodiscard]] rows::Rules description_rules() const;
   void adapt_table(RowChange& change);
   void choose_upsert_key(const Record& record, RowChange& change);
   // Plans as if the row had only its first fields, and no key.
@@ -81,10 +73,10 @@ class RowPreparer {
   Mirror& order_;
   const TablePlanner& planner_;
   TableEditor& tables_;
-  TableSchemaReader schemas_;
+  rows::Describer describer_{description_rules()};
   ReservedColumns reserved_;
   StoredNames names_;
-  RowSource source_;
+  const rows::Description* row_ = nullptr;
   std::vector<std::string> key_;  // of the current row; a copy, because adapting the table would invalidate the names
   std::set<std::pair<std::string, std::string>> reloaded_;  // the schemas and tables of this transaction
   KeylessTables keyless_{context_, database_.setup_error, settings_.requires_keys()};

@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include <sluice/change/table.hpp>
 #include <sluice/mirror/row_change.hpp>
 
 #include "connectors/lib/sql/reserved_names.hpp"
@@ -31,30 +30,23 @@ class StoredNames {
     std::string (*replacement)(std::string_view name) = checksummed_name;
   };
 
-  // Both results are valid until the next call. The description may be null.
-  [[nodiscard]] const TableSchema* rename(mirror::RowChange& change, const TableSchema* described, Rule rule);
+  // The new names are valid until the next call.
+  void rename(mirror::RowChange& change, Rule rule);
 
  private:
   std::deque<std::string> names_;
-  TableSchema described_;
 };
 
-// Gives the columns whose names the database reserves their unreserved_name, in the fields of a change and in its descriptions.
+// Gives the columns whose names the database reserves their unreserved_name, in the fields of a change.
 class ReservedColumns {
  public:
   using Test = std::function<bool(std::string_view name)>;
 
-  // The change's names and the result are valid until the next call. The description may be null.
-  const TableSchema* rename(mirror::RowChange& change, const TableSchema* described, const Test& is_reserved);
+  // Returns true if the row's description may have such a column too.
+  [[nodiscard]] bool rename(mirror::RowChange& change, const Test& is_reserved);
 
  private:
-  [[nodiscard]] std::string_view rename_source_columns(const mirror::RowChange& change, const Test& is_reserved);
-
   std::set<std::string, std::less<>> names_;
-  TableSchema described_;
-  std::string table_;  // of the last change whose source columns were renamed
-  std::string source_columns_;
-  std::string renamed_columns_;
 };
 
 }  // namespace sluice::sql

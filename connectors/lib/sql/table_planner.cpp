@@ -5,13 +5,10 @@
 #include <array>
 #include <set>
 
-#include <sluice/change/table_schema.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/spelling.hpp>
 #include <sluice/values/widening.hpp>
 
-#include "connectors/lib/sql/key_order.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sql/value_check.hpp"
 
@@ -65,17 +62,14 @@ Type TablePlanner::guess(JsonValue value) const {
   return kind == type.kind ? type : Type{.kind = kind};
 }
 
-PlannedColumn TablePlanner::new_column(const Field& field, bool is_key, const TableSchema* declared,
-                                       const std::vector<ColumnDescription>& source_columns) const {
+PlannedColumn TablePlanner::new_column(const Field& field, bool is_key, const rows::Description& row) const {
   PlannedColumn column{.wanted = {.name = std::string(field.name), .key = is_key}};
   Type& type = column.wanted.type;
-  const Type* const given = declared_type(declared, field.name);
-  const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name);
-  if (source != source_columns.end() && (declared == nullptr || (given != nullptr && *given == type_of(*source)))) {
-    column.source = *source;
-    type = type_of(*source);
+  if (const rows::Column* const exact = row.find_exact(field.name)) {
+    type = exact->type;
     return column;
   }
+  const Type* const given = row.declared_type(field.name);
   type = given != nullptr ? *given : guess(field.value);
   const std::string_view text = field.value.text();
   // Such a column keeps no originals, so it must hold at least the first value.
@@ -85,35 +79,34 @@ PlannedColumn TablePlanner::new_column(const Field& field, bool is_key, const Ta
   return column;
 }
 
-std::vector<std::string> TablePlanner::new_key(const RowChange& change, const TableSchema* declared) const {
+std::vector<std::string> TablePlanner::new_key(const RowChange& change, const rows::Description& row) const {
   if (!rules_.key.empty() || !rules_.derives_key) return rules_.key;
+  if (!row.key.empty() && rules_.native_types) return row.key;
   std::vector<std::string> key;
-  if (declared != nullptr && rules_.native_types) {
-    key = key_names(declared->columns);
-  } else if (declared != nullptr) {
-    // Without native types, the key has the order of the columns.
-    for (const TableColumn& column : declared->columns) {
-      if (column.key) key.push_back(column.name);
-    }
+  // Without native types, the key has the order of the columns.
+  for (const rows::Column& column : row.columns) {
+    if (column.is_key) key.push_back(column.name);
   }
   if (!key.empty()) return key;
-  if (rules_.copies_source_table && has_source_table(change)) {
-    for (const ColumnDescription& column : ordered_key(describe_columns(change.source_columns))) key.push_back(column.name);
-  } else if (declared == nullptr && !change.match_whole_row) {
+  if (rules_.copies_source_table && row.native_types == rows::NativeTypes::kTable) {
+    row.check_native_types();
+    return row.native_key;
+  }
+  if (!row.is_declared && !change.match_whole_row) {
     for (const Field& field : change.match) key.emplace_back(field.name);
   }
   return key;
 }
 
-TablePlan TablePlanner::plan_table(const RowChange& change, const TableSchema* declared) const {
-  const std::vector<ColumnDescription> source_columns = describe_columns(change.source_columns);
-  TablePlan plan{.creates = true, .key = new_key(change, declared)};
+TablePlan TablePlanner::plan_table(const RowChange& change, const rows::Description& row) const {
+  row.check_native_types();
+  TablePlan plan{.creates = true, .key = new_key(change, row)};
   const auto spelling = [&](std::string_view name) { return rules_.ignores_case ? lower_case(name) : std::string(name); };
   std::set<std::string> key;
   for (const std::string& name : plan.key) key.insert(spelling(name));
   std::vector<Field> fields;
-  if (rules_.copies_source_table && declared == nullptr && has_source_table(change)) {
-    for (const ColumnDescription& source : source_columns) fields.push_back({.name = source.name});
+  if (rules_.copies_source_table && !row.is_declared && row.native_types == rows::NativeTypes::kTable) {
+    for (const rows::Column& column : row.columns) fields.push_back({.name = column.name});
   } else {
     // The columns of a Debezium event are those from before the transforms, so they give only the types.
     for (const Field& field : change.match) {
@@ -125,7 +118,7 @@ TablePlan TablePlanner::plan_table(const RowChange& change, const TableSchema* d
     if (std::ranges::none_of(fields, [&](const Field& field) { return spelling(field.name) == spelling(name); }))
       fields.insert(fields.begin(), {.name = name});
   }
-  for (const Field& field : fields) plan.columns.push_back(new_column(field, key.contains(spelling(field.name)), declared, source_columns));
+  for (const Field& field : fields) plan.columns.push_back(new_column(field, key.contains(spelling(field.name)), row));
   return plan;
 }
 
@@ -165,7 +158,7 @@ std::optional<Type> TablePlanner::needed_type(const Column& column, const Type* 
   return wider;
 }
 
-std::optional<Type> TablePlanner::widened(const Column& column, const Type& needed, const TableSchema* declared, bool is_declared) const {
+std::optional<Type> TablePlanner::widened(const Column& column, const Type& needed, const rows::Description& row, bool is_declared) const {
   const Type& present = *column.chosen;  // NOLINT(bugprone-unchecked-optional-access): the caller checks it
   std::optional<Type> type = values::common_type(present, needed);
   // A date is a midnight, and a time without a zone is in UTC.
@@ -175,16 +168,17 @@ std::optional<Type> TablePlanner::widened(const Column& column, const Type& need
   // The server's text for stored bytes is not base64, so later records would miss their rows.
   const Type& item = present.kind == TypeKind::kList ? present.children.at(0) : present;
   const bool key_needs_text = column.is_key && item.kind != TypeKind::kBinary;
-  if (!type && (!rules_.native_types || (is_declared && declared->has_database_text) ||
-                (key_needs_text && (is_declared || rules_.inference.finds_times))))
+  if (!type &&
+      (!rules_.native_types || (is_declared && row.is_from_database) || (key_needs_text && (is_declared || rules_.inference.finds_times))))
     type = text_type();
   return type == present ? std::nullopt : type;
 }
 
-TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table, bool may_widen) const {
-  if (table == nullptr) return plan_table(change, declared);
+TablePlan TablePlanner::plan(const RowChange& change, const rows::Description& row, const PlannedTable* table, bool may_widen) const {
+  if (table == nullptr) return plan_table(change, row);
   TablePlan plan;
-  std::optional<std::vector<ColumnDescription>> source_columns;
+  // Before edition 3, PostgreSQL follows only the types that a source declares, and not those of a decoder.
+  may_widen = may_widen && (rules_.follows_values || !row.is_declared || row.is_declared_by_source);
   std::set<std::string> planned;
   const auto is_first = [&](std::string_view name) { return planned.emplace(rules_.ignores_case ? lower_case(name) : name).second; };
   for (const std::vector<Field>* const fields : {&change.values, &change.match}) {
@@ -194,13 +188,12 @@ TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declare
       const Column* const column = table->column(field.name);
       if (column == nullptr) {
         if (!rules_.may_add || (rules_.adds_only_essentials && !is_key && field.value.exists()) || !is_first(field.name)) continue;
-        if (!source_columns) source_columns = describe_columns(change.source_columns);
-        plan.columns.push_back(new_column(field, /*is_key=*/false, declared, *source_columns));
+        plan.columns.push_back(new_column(field, /*is_key=*/false, row));
       } else if (column->chosen && may_widen && rules_.may_retype && fields == &change.values &&
                  change.operation != ChangeOperation::kDelete) {
-        const Type* const given = declared_type(declared, field.name, i);
+        const Type* const given = row.declared_type(field.name, i);
         std::optional<Type> type = given != nullptr || field.value.exists() ? needed_type(*column, given, field.value) : std::nullopt;
-        if (type) type = widened(*column, *type, declared, given != nullptr && *given == *type);
+        if (type) type = widened(*column, *type, row, given != nullptr && *given == *type);
         if (type && is_first(field.name))
           plan.columns.push_back({.wanted = {.name = column->name, .type = std::move(*type), .key = column->is_key}, .present = column});
       }
@@ -209,20 +202,20 @@ TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declare
   return plan;
 }
 
-bool TablePlanner::is_untyped_null(const Field& field, const TableSchema* declared, const PlannedTable* table) const {
-  return field.value.is_null() && (table == nullptr || table->column(field.name) == nullptr) &&
-         declared_type(declared, field.name) == nullptr && std::ranges::count(rules_.key, field.name) == 0;
+bool TablePlanner::is_untyped_null(const Field& field, const rows::Description& row, const PlannedTable* table) const {
+  return field.value.is_null() && (table == nullptr || table->column(field.name) == nullptr) && row.declared_type(field.name) == nullptr &&
+         std::ranges::count(rules_.key, field.name) == 0;
 }
 
-bool TablePlanner::has_untyped_null(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const {
-  if (!rules_.guesses || !rules_.inference.skips_nulls || (declared == nullptr && !change.source_columns.empty())) return false;
-  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, declared, table); };
+bool TablePlanner::has_untyped_null(const RowChange& change, const rows::Description& row, const PlannedTable* table) const {
+  if (!rules_.guesses || !rules_.inference.skips_nulls || (!row.is_declared && row.has_native_types())) return false;
+  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, row, table); };
   return std::ranges::any_of(change.values, is_untyped) || (change.match_whole_row && std::ranges::any_of(change.match, is_untyped));
 }
 
-void TablePlanner::drop_untyped_nulls(RowChange& change, const TableSchema* declared, const PlannedTable* table) const {
-  if (!has_untyped_null(change, declared, table)) return;
-  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, declared, table); };
+void TablePlanner::drop_untyped_nulls(RowChange& change, const rows::Description& row, const PlannedTable* table) const {
+  if (!has_untyped_null(change, row, table)) return;
+  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, row, table); };
   for (std::vector<Field>* const fields : {&change.values, &change.match}) {
     if (fields->empty() || (fields == &change.match && !change.match_whole_row)) continue;
     const Field first = fields->front();

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <vector>
 
-#include <sluice/change/declared_type.hpp>
-#include <sluice/change_event.hpp>
+#include <sluice/change/table.hpp>
 
+#include "connectors/lib/rows/description.hpp"
 #include "connectors/lib/sql/target_column.hpp"
 #include "connectors/lib/tables/plan_rules.hpp"
 
@@ -30,9 +30,8 @@ class PlannedTable {
 using tables::PlanRules;
 
 struct PlannedColumn {
-  TableColumn wanted = {};                       // the type kUnknown leaves the choice to the sink
-  std::optional<ColumnDescription> source = {};  // if it has the wanted type
-  const Column* present = nullptr;               // the column to widen
+  TableColumn wanted = {};          // the type kUnknown leaves the choice to the sink
+  const Column* present = nullptr;  // the column to widen
 };
 
 struct TablePlan {
@@ -43,33 +42,31 @@ struct TablePlan {
   [[nodiscard]] bool is_empty() const { return !creates && columns.empty(); }
 };
 
-// In each function, `declared` is the row's description, or null.
 class TablePlanner {
  public:
   explicit TablePlanner(PlanRules rules) : rules_(std::move(rules)) {}
 
   // It only adds and widens, so earlier rows still fit. `table` is null if it is missing.
-  [[nodiscard]] TablePlan plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table,
+  [[nodiscard]] TablePlan plan(const RowChange& change, const rows::Description& row, const PlannedTable* table,
                                bool may_widen = true) const;
   // The key that a new table would get.
-  [[nodiscard]] std::vector<std::string> new_key(const RowChange& change, const TableSchema* declared) const;
+  [[nodiscard]] std::vector<std::string> new_key(const RowChange& change, const rows::Description& row) const;
   // Whether the row has a null with neither a column nor a type, and the rules create no column for it.
-  [[nodiscard]] bool has_untyped_null(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  [[nodiscard]] bool has_untyped_null(const RowChange& change, const rows::Description& row, const PlannedTable* table) const;
   // Removes those nulls. A row keeps at least one field.
-  void drop_untyped_nulls(RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  void drop_untyped_nulls(RowChange& change, const rows::Description& row, const PlannedTable* table) const;
   // The wider type that a column of numbers or times needs for this value. The column must have `chosen`.
   [[nodiscard]] std::optional<Type> type_for_misfit(const Column& column, JsonValue value) const;
   [[nodiscard]] const PlanRules& rules() const { return rules_; }
 
  private:
-  [[nodiscard]] TablePlan plan_table(const RowChange& change, const TableSchema* declared) const;
-  [[nodiscard]] PlannedColumn new_column(const Field& field, bool is_key, const TableSchema* declared,
-                                         const std::vector<ColumnDescription>& source_columns) const;
-  [[nodiscard]] bool is_untyped_null(const Field& field, const TableSchema* declared, const PlannedTable* table) const;
+  [[nodiscard]] TablePlan plan_table(const RowChange& change, const rows::Description& row) const;
+  [[nodiscard]] PlannedColumn new_column(const Field& field, bool is_key, const rows::Description& row) const;
+  [[nodiscard]] bool is_untyped_null(const Field& field, const rows::Description& row, const PlannedTable* table) const;
   [[nodiscard]] Type guess(JsonValue value) const;
   // Nothing if the column certainly needs no change.
   [[nodiscard]] std::optional<Type> needed_type(const Column& column, const Type* declared, JsonValue value) const;
-  [[nodiscard]] std::optional<Type> widened(const Column& column, const Type& needed, const TableSchema* declared, bool is_declared) const;
+  [[nodiscard]] std::optional<Type> widened(const Column& column, const Type& needed, const rows::Description& row, bool is_declared) const;
 
   const PlanRules rules_;
 };

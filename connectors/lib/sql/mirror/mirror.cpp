@@ -9,7 +9,6 @@
 
 #include "connectors/lib/sql/mirror/batch_tables.hpp"
 #include "connectors/lib/sql/mirror/moved_tables.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 
 namespace sluice::sql {
 
@@ -243,8 +242,9 @@ RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& re
   RowChange* const change = untracked_.read(record, applied, decode_record, [&](const RowChange& first) {
     if (const auto name = source_label(first)) tracking_.marks.add(failover_mark(*name));
   });
-  if (change != nullptr && (lacks_exact_types(*change) || change->source != nullptr)) note_source(sql, record, *change);
-  if (change != nullptr) check_order(record, *change);
+  if (change == nullptr) return nullptr;
+  note_source(sql, record, *change);
+  check_order(record, *change);
   return change;
 }
 
@@ -273,6 +273,8 @@ SourceRow Mirror::lock_source(const std::string& name) {
 }
 
 void Mirror::note_source(Session& sql, const Record& record, const RowChange& change) {
+  const rows::Description& described = describer_.describe(change);
+  if (!described.is_approximate && change.source == nullptr) return;
   const auto name = source_label(change);
   if (!name) return;
   const auto [known, is_first] = sources_.try_emplace(*name);
@@ -283,10 +285,10 @@ void Mirror::note_source(Session& sql, const Record& record, const RowChange& ch
   const auto target = [&] { return sql.mirror()->target_of(change.schema, change.table); };
   const auto is_foreign = [&] { return !row.database.empty() && !change.database.empty() && row.database != change.database; };
   // Events without an input format have always been merged.
-  const bool may_merge = !settings_.apply_truncates || (!is_converted(change) && change.source == nullptr);
+  const bool may_merge = !settings_.apply_truncates || (!described.has_database_text && change.source == nullptr);
   const bool truncates = change.operation == ChangeOperation::kTruncate && settings_.apply_truncates;
   // A retried dead letter of a tracked table has older columns.
-  const std::string_view columns = has_source_table(change) ? "" : untracked_.signature(record, change);
+  const std::string_view columns = described.native_types == rows::NativeTypes::kTable ? "" : untracked_.signature(record, change);
   const bool is_current = (change.database.empty() || row.database == change.database) && (columns.empty() || row.columns == columns) &&
                           (!is_first || row.target == target().label());
   const bool refills = refill_after(row, record, change) != row.refill;

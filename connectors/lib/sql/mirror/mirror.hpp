@@ -11,6 +11,7 @@
 #include <sluice/mirror/untracked.hpp>
 #include <sluice/sink.hpp>
 
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/mirror/missed_starts.hpp"
 #include "connectors/lib/sql/mirror/order_notes.hpp"
 #include "connectors/lib/sql/mirror/sql_store.hpp"
@@ -86,6 +87,7 @@ class Mirror {
   Tracking tracking_{dialect_, context_, settings_.apply_truncates};
   mirror::Engine engine_;
   mirror::UntrackedEvents untracked_;
+  rows::Describer describer_;
   MissedStarts missed_starts_{tracking_, settings_};
   TrackedOrderNotes order_notes_{tracking_};
   std::set<std::string> topics_;              // those that were assigned

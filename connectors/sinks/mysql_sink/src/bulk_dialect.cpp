@@ -11,12 +11,12 @@ namespace sluice::mysql_sink {
 std::string MysqlBulkDialect::literal(std::size_t level, const cdc::ColumnValue& value) {
   const Table& target = live(level);
   JsonDocument document;
-  RowChange change{.values = {{.name = value.column, .value = document.parse(value.value), .column = &target.require(value.column)}},
-                   .source_columns = operation_.source_columns};
+  RowChange change{.values = {{.name = value.column, .value = document.parse(value.value), .column = &target.require(value.column)}}};
+  const rows::Description& row = writer_.describer().describe(operation_);
   const bool is_assigned = level == 0 && std::ranges::count(operation_.change.values, value) > 0;
-  if (is_assigned) writer_.prepare(target, change);
+  if (is_assigned) writer_.prepare(target, change, row);
   std::string text;
-  append_value(sql_, change, change.values.at(0), text);
+  append_value(sql_, row.has_database_text, change.values.at(0), text);
   return text;
 }
 
@@ -36,8 +36,8 @@ std::vector<cdc::ColumnValue> MysqlBulkDialect::values_with_originals() {
   std::vector<cdc::ColumnValue> all = operation_.change.values;
   JsonDocument document;
   for (const cdc::ColumnValue& value : operation_.change.values) {
-    RowChange change{.values = {{.name = value.column, .value = document.parse(value.value)}}, .source_columns = operation_.source_columns};
-    writer_.prepare(live(0), change);
+    RowChange change{.values = {{.name = value.column, .value = document.parse(value.value)}}};
+    writer_.prepare(live(0), change, writer_.describer().describe(operation_));
     const Field& last = change.values.back();
     if (std::ranges::count(all, last.name, &cdc::ColumnValue::column) == 0)
       all.push_back({.column = std::string(last.name), .value = last.value.is_null() ? "null" : cdc::json_quote(last.bytes)});

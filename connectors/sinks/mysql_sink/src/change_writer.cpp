@@ -12,7 +12,6 @@
 #include "connectors/lib/sql/creation_hints.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 #include "table_state.hpp"
 
 namespace sluice::mysql_sink {
@@ -112,24 +111,22 @@ bool ChangeWriter::is_reserved(std::string_view table_name, std::string_view fie
   return !table(table_name).definitions().contains(lower_case(field));
 }
 
-void ChangeWriter::prepare(const Table& table, RowChange& change, const TableSchema* described) {
-  bytes_.convert(change, described, [&](std::string_view name) { return table.has_text_column(name); });
+void ChangeWriter::prepare(const Table& table, RowChange& change, const rows::Description& row) {
+  bytes_.convert(change, row, [&](std::string_view name) { return table.has_text_column(name); });
   if (change.match_whole_row) {
     find_columns(table, change.match);
   } else {
     for (Field& field : change.match) field.column = &essential_column(table, field.name, settings_);
   }
   find_columns(table, change.values);
-  if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
+  if (settings_.mode != Mode::kCdc || (!row.has_native_types() && !row.is_approximate)) return;
   auto& fits = fits_[&table];
-  auto fit = fits.find(change.source_columns);
+  auto fit = fits.find(row.native_id);
   if (fit == fits.end()) {
     // A MySQL source usually has the same collation, and a collision holds the table.
-    if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
-    const bool fits_values = settings_.fits_values() && (sql::has_debezium_schema(change) || DdlNote::is_on(table));
-    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values,
-                           settings_.allow_rounding)
-              .first;
+    if (!row.has_mysql_collations) warn_about_collation(table);
+    const bool fits_values = settings_.fits_values() && (row.native_types == rows::NativeTypes::kFields || DdlNote::is_on(table));
+    fit = fits.try_emplace(row.native_id, table, row, exact_collation_, fitter_, fits_values, settings_.allow_rounding).first;
   }
   add_originals(table, fit->second.apply(change));
 }
@@ -155,21 +152,21 @@ void ChangeWriter::add_originals(const Table& table, const std::vector<std::stri
   throw sql::RepeatTransaction("mysql.setup", fmt::format("table {} was altered, so the batch is written again", quote_name(name)));
 }
 
-void ChangeWriter::write(const Table& table, RowChange& change, const TableSchema* described) {
+void ChangeWriter::write(const Table& table, RowChange& change, const rows::Description& row) {
   if (settings_.mode != Mode::kCdc) {
-    add_originals(table, fitter_.fit_row(change, described));
-    if (const Field* const rounded = fitter_.find_rounded(change.values, change)) {
+    add_originals(table, fitter_.fit_row(change, row));
+    if (const Field* const rounded = fitter_.find_rounded(change.values, row)) {
       const std::string& type = table.definition(rounded->column->name)->type.name;
       throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", rounded->column->quoted, type),
                         {.hint = "Widen the column, or set `allow_rounding = true`."});
     }
   }
   for (const Field& field : change.values) {
-    if (field.column->kind == TypeKind::kBinary && !sql::has_database_text(change)) base64_.check(table.quoted(), field);
+    if (field.column->kind == TypeKind::kBinary && !row.has_database_text) base64_.check(table.quoted(), field);
   }
   // Records whose fields differ only in order can then share a statement.
   std::ranges::sort(change.values, {}, &Field::column);
-  rows_.write(table, change, settings_.mode == Mode::kCdc && !change.source_columns.empty() ? exact_collation_ : "");
+  rows_.write(table, change, row.has_database_text, settings_.mode == Mode::kCdc && row.has_native_types() ? exact_collation_ : "");
 }
 
 void ChangeWriter::forget() {

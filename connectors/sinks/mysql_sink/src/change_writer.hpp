@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
 #include "connectors/lib/sql/bytes_as_text.hpp"
 #include "row_writer.hpp"
@@ -44,11 +45,13 @@ class ChangeWriter {
   [[nodiscard]] bool is_reserved(std::string_view table_name, std::string_view field);
   // The server's collation that compares bytes and does not pad.
   [[nodiscard]] std::string_view exact_collation() const { return exact_collation_; }
+  // For the changes of the mirror engine.
+  [[nodiscard]] rows::Describer& describer() { return describer_; }
 
   // Looks up the column of each field, drops the fields that are not written, and converts the values of a PostgreSQL event.
   // Both functions throw sql::RepeatTransaction after they have rolled back to add a column of originals.
-  void prepare(const Table& table, RowChange& change, const TableSchema* described = nullptr);
-  void write(const Table& table, RowChange& change, const TableSchema* described = nullptr);
+  void prepare(const Table& table, RowChange& change, const rows::Description& row);
+  void write(const Table& table, RowChange& change, const rows::Description& row);
   void execute(const std::string& statement) { rows_.execute(statement); }
   void flush() { rows_.flush(); }
   std::vector<Connection::Result> flush_with(const mysql::Statements& further) { return rows_.flush_with(further); }
@@ -71,13 +74,14 @@ class ChangeWriter {
   sql::Base64Warning base64_{context_, "mysql.base64"};
   sql::BytesAsText bytes_{"mysql.record", settings_.native_types};
   sql::RowFitter fitter_{settings_, context_, sql::ValueSyntax::kMysql};
+  rows::Describer describer_;
   RowWriter rows_{sql_, settings_.load};
   std::string_view exact_collation_;
   bool folds_names_ = false;  // lower_case_table_names
   std::map<std::string, std::string> folded_names_;
   std::map<std::string, Table, std::less<>> tables_;
   std::set<const Table*> used_;
-  std::map<const Table*, std::map<std::string, ValueFit, std::less<>>> fits_;  // by RowChange::source_columns
+  std::map<const Table*, std::map<std::string, ValueFit, std::less<>>> fits_;  // by rows::Description::native_id
 };
 
 }  // namespace sluice::mysql_sink

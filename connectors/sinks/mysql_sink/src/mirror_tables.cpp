@@ -345,8 +345,9 @@ void MirrorTables::write_live(const TargetName& target, RowChange& change) {
     indexes_.require(target.table, std::move(columns));
   }
   const Table& table = writer_.table(target.table);
-  writer_.prepare(table, change);
-  writer_.write(table, change);
+  const rows::Description& row = writer_.describer().describe(change);
+  writer_.prepare(table, change, row);
+  writer_.write(table, change, row);
 }
 
 bool MirrorTables::write_bulk(const mirror::BulkOperation& operation, WriteOptions options) {

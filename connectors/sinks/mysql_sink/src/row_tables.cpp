@@ -47,7 +47,7 @@ std::string default_clause(const Connection& sql, const TableColumn& column, std
   if (target.kind == TypeKind::kBool) target.kind = TypeKind::kInt16;
   if (definition.starts_with("datetime")) target.kind = TypeKind::kTimestamp;
   std::string literal;
-  append_value(sql, {.has_postgres_text = true}, {.name = column.name, .value = value, .column = &target}, literal);
+  append_value(sql, /*has_database_text=*/true, {.name = column.name, .value = value, .column = &target}, literal);
   if (!definition.ends_with("text") && !definition.ends_with("blob") && definition != "json") return " DEFAULT " + literal;
   // These types take only an expression. MySQL mangles the quotes and non-ASCII characters of a string inside one.
   if (target.kind == TypeKind::kBinary || value.kind() != JsonKind::kString) return fmt::format(" DEFAULT ({})", literal);
@@ -57,14 +57,15 @@ std::string default_clause(const Connection& sql, const TableColumn& column, std
 }
 
 // A field that a transform has added has no source type.
-sql::TrackedColumn as_event_column(const sql::PlannedColumn& planned) {
-  if (!planned.source) return as_source_column(planned.wanted, /*has_database_text=*/true, /*is_native=*/false);
-  return {.name = planned.wanted.name,
-          .type = planned.source->native_type,
-          .modifier = planned.source->native_modifier,
-          .key = planned.wanted.key,
-          .base_type = planned.source->base_type,
-          .base_modifier = planned.source->base_modifier};
+sql::TrackedColumn as_event_column(const TableColumn& wanted, const rows::Description& row) {
+  const rows::Column* const exact = row.find_exact(wanted.name);
+  if (exact == nullptr || !exact->native) return as_source_column(wanted, /*has_database_text=*/true, /*is_native=*/false);
+  return {.name = wanted.name,
+          .type = exact->native->type,
+          .modifier = exact->native->modifier,
+          .key = wanted.key,
+          .base_type = exact->native->base_type,
+          .base_modifier = exact->native->base_modifier};
 }
 
 }  // namespace
@@ -86,8 +87,8 @@ bool RowTables::is_possible_name(std::string_view name) {
          std::ranges::count_if(name, starts_character) <= kCharactersMax;
 }
 
-std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn>& columns, const sql::RowSource& source) const {
-  const bool has_database_text = source.declared != nullptr && source.declared->has_database_text;
+std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn>& columns, const rows::Description& row) const {
+  const bool has_database_text = row.is_declared && row.is_from_database;
   const auto is_native = [&](const TableColumn& column) {
     return settings_.native_types && (!column.key || (column.type.kind == TypeKind::kBinary && !has_database_text));
   };
@@ -95,7 +96,7 @@ std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn
   sources.reserve(columns.size());
   for (const TableColumn& column : columns) sources.push_back(as_source_column(column, has_database_text, is_native(column)));
   std::vector<std::string> definitions = map_types(sources, {.narrow_rows = true, .native_types = settings_.native_types});
-  const sql::ColumnOptions options(source.column_options, source.declared);
+  const sql::ColumnOptions options(row);
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const std::string comment = comment_for(columns[i].type, definitions[i], has_database_text, is_native(columns[i]));
     const std::string fallback = default_clause(sql_, columns[i], definitions[i], options.find(columns[i].name, "default"));
@@ -122,7 +123,7 @@ void RowTables::reload(const RowChange& change) {
   writer_.forget(std::string(change.table));
 }
 
-std::string RowTables::define_new_columns(const sql::TablePlan& plan, const sql::RowSource& source) const {
+std::string RowTables::define_new_columns(const sql::TablePlan& plan, const rows::Description& row) const {
   std::vector<TableColumn> columns;
   std::vector<sql::TrackedColumn> of_event;
   std::set<std::string> names;
@@ -130,26 +131,26 @@ std::string RowTables::define_new_columns(const sql::TablePlan& plan, const sql:
     if (planned.present != nullptr) continue;
     if (!names.insert(lower_case(planned.wanted.name)).second)
       reject_record(fmt::format("column {} is given twice", quote_name(planned.wanted.name)));
-    settings_.mode == Mode::kCdc ? of_event.push_back(as_event_column(planned)) : columns.push_back(planned.wanted);
+    settings_.mode == Mode::kCdc ? of_event.push_back(as_event_column(planned.wanted, row)) : columns.push_back(planned.wanted);
   }
   std::string list = column_list(of_event, writer_.exact_collation(), {.native_types = settings_.native_types});
-  for (const std::string& definition : define_columns(columns, source)) sql::append_item(list, definition);
+  for (const std::string& definition : define_columns(columns, row)) sql::append_item(list, definition);
   return list;
 }
 
 // The other columns of the key count as text.
-std::string RowTables::define_wider_column(const Table& table, const TableColumn& wanted, const sql::RowSource& source) const {
+std::string RowTables::define_wider_column(const Table& table, const TableColumn& wanted, const rows::Description& row) const {
   const auto key = table.unique_indexes().find("PRIMARY");
   const bool is_in_key = wanted.key && key != table.unique_indexes().end();
   std::vector<TableColumn> columns(is_in_key ? key->second.size() : 1, TableColumn{.name = wanted.name, .key = is_in_key});
   columns.front().type = wanted.type;
-  return define_columns(columns, source).front();
+  return define_columns(columns, row).front();
 }
 
-std::string RowTables::statement(const RowChange& change, const sql::RowSource& source) {
+std::string RowTables::statement(const RowChange& change, const rows::Description& row) {
   const Table* const table = find(change);
-  const sql::TablePlan plan = planner_.plan(change, source.declared, table);
-  const std::string added = define_new_columns(plan, source);
+  const sql::TablePlan plan = planner_.plan(change, row, table);
+  const std::string added = define_new_columns(plan, row);
   if (plan.creates) {
     if (added.empty()) reject_record(fmt::format("the record has no field for table {}", quote_name(change.table)));
     std::string key;
@@ -159,13 +160,13 @@ std::string RowTables::statement(const RowChange& change, const sql::RowSource& 
   }
   std::string clauses = added.empty() ? "" : fmt::format("ADD COLUMN ({})", added);
   for (const sql::PlannedColumn& planned : plan.columns) {
-    if (planned.present != nullptr) sql::append_item(clauses, "MODIFY COLUMN " + define_wider_column(*table, planned.wanted, source));
+    if (planned.present != nullptr) sql::append_item(clauses, "MODIFY COLUMN " + define_wider_column(*table, planned.wanted, row));
   }
   return clauses.empty() ? "" : fmt::format("ALTER TABLE {} {}", table->quoted(), clauses);
 }
 
 // The lock keeps another worker from narrowing a column again by an outdated definition.
-void RowTables::adapt(const RowChange& change, const sql::RowSource& source) {
+void RowTables::adapt(const RowChange& change, const rows::Description& row) {
   const std::string lock = fmt::format("'sluice_{:x}'", cdc::Fingerprint().add(settings_.database).add(change.table).value());
   writer_.discard();
   sql_.query("ROLLBACK");
@@ -176,7 +177,7 @@ void RowTables::adapt(const RowChange& change, const sql::RowSource& source) {
   try {
     while (true) {
       writer_.forget();
-      const std::string ddl = statement(change, source);
+      const std::string ddl = statement(change, row);
       if (ddl.empty()) break;
       sql_.query(ddl);
     }

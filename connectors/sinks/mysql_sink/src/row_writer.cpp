@@ -46,9 +46,10 @@ std::string RowWriter::same_key_guard(const Table& table, const std::vector<Fiel
   return fmt::format("{0} = IF(EXP(IF({1}, 0, 1000)), {0}, NULL),", key.front().column->quoted, same);
 }
 
-void RowWriter::write(const Table& table, const RowChange& change, std::string_view exact_collation) {
+void RowWriter::write(const Table& table, const RowChange& change, bool has_database_text, std::string_view exact_collation) {
   if (exact_collation != exact_collation_) flush();
   exact_collation_ = exact_collation;
+  has_database_text_ = has_database_text;
   const bool is_upsert = change.operation == ChangeOperation::kUpsert;
   if (is_upsert && load_.has_plan() && change.values.size() < table.definitions().size()) return update_or_insert(table, change);
   if (is_upsert || change.operation == ChangeOperation::kInsert) return insert(table, change);
@@ -81,7 +82,7 @@ std::string RowWriter::update_of(const Table& table, const RowChange& change) co
   std::string statement = "UPDATE " + table.quoted();
   for (const Field& cell : change.values) {
     statement.append(&cell == change.values.data() ? " SET " : ", ").append(cell.column->quoted).append(" = ");
-    append_value(sql_, change, cell, statement);
+    append_value(sql_, has_database_text_, cell, statement);
   }
   return statement;
 }
@@ -92,7 +93,7 @@ std::string RowWriter::where_clause(const Table& table, const RowChange& change)
   for (const Field& cell : change.match) {
     const TypeKind kind = cell.column->kind;
     std::string value;
-    append_value(sql_, change, cell, value);
+    append_value(sql_, has_database_text_, cell, value);
     if (kind == TypeKind::kFloat) value = fmt::format("CAST({} AS FLOAT)", value);
     if (table.definition(cell.column->name)->type.base == "json") value = fmt::format("CAST({} AS JSON)", value);
     if (cell.column->base_type == "char") value = fmt::format("RTRIM({})", value);
@@ -110,7 +111,7 @@ void RowWriter::format_row(const RowChange& change) {
   row_ = '(';
   for (const Field& cell : change.values) {
     if (row_.size() > 1) row_ += ',';
-    append_value(sql_, change, cell, row_);
+    append_value(sql_, has_database_text_, cell, row_);
   }
   row_ += ')';
 }

@@ -15,7 +15,7 @@ class RowWriter {
   RowWriter(Connection& sql, const sql::LoadSettings& load) : sql_(sql), load_(load) {}
 
   // Every field of `change` must have its column. With an `exact_collation`, keys in any other collation match only if their bytes do.
-  void write(const Table& table, const RowChange& change, std::string_view exact_collation);
+  void write(const Table& table, const RowChange& change, bool has_database_text, std::string_view exact_collation);
   // Buffers any other statement of the transaction.
   void execute(const std::string& statement);
   void flush();
@@ -57,6 +57,7 @@ class RowWriter {
   std::string suffix_;
   RowChange shape_;  // its first row; only the columns stay valid
   std::string row_;
+  bool has_database_text_ = false;  // of the current change
   std::string_view exact_collation_;
 };
 

@@ -119,12 +119,13 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
     reject_record(fmt::format("table {} is in the database {}, not in `database`", quote_name(change->table), quote_name(change->schema)));
   if (!preparer_.prepare(record, *change)) return;
   const Table& table = writer_.table(change->table);
+  const rows::Description& row = preparer_.description();
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) {
-    writer_.prepare(table, *removal);
-    writer_.write(table, *removal);
+    writer_.prepare(table, *removal, row);
+    writer_.write(table, *removal, row);
   }
-  writer_.prepare(table, *change, preparer_.source().declared);
-  writer_.write(table, *change, preparer_.source().declared);
+  writer_.prepare(table, *change, row);
+  writer_.write(table, *change, row);
 }
 
 }  // namespace sluice::mysql_sink

@@ -93,7 +93,8 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
 
 void Staging::write(const sql::TargetName& target, RowChange& change) {
   follow(target);
-  writer_.prepare(writer_.table(target.table), change);
+  const rows::Description& row = writer_.describer().describe(change);
+  writer_.prepare(writer_.table(target.table), change, row);
   const Table& staged = writer_.table(sql::staging_table(target));
   for (std::vector<Field>* const fields : {&change.values, &change.match}) {
     for (Field& field : *fields) {
@@ -103,7 +104,7 @@ void Staging::write(const sql::TargetName& target, RowChange& change) {
                            {.hint = "Start the snapshot again."});
     }
   }
-  writer_.write(staged, change);
+  writer_.write(staged, change, row);
 }
 
 // Replacing a changed row avoids conflicts in other unique indexes. Foreign keys are off.

@@ -12,7 +12,6 @@
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "json_literal.hpp"
 #include "value.hpp"
@@ -63,7 +62,7 @@ void append_binary(bool from_postgres, std::string_view text, std::string& sql) 
 
 }  // namespace
 
-void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
+void append_value(const Connection& connection, bool has_database_text, const Field& cell, std::string& sql) {
   const JsonKind json = cell.value.kind();
   const TypeKind kind = cell.column->kind;
   std::string_view text = json == JsonKind::kMissing ? cell.bytes : cell.value.text();
@@ -79,7 +78,7 @@ void append_value(const Connection& connection, const RowChange& change, const F
   } else if (text == "0" && cell.column->base_type == "year") {
     sql += text;  // '0' means 2000
   } else if (kind == TypeKind::kBinary) {
-    append_binary(sql::has_database_text(change) && !cell.is_payload, text, sql);
+    append_binary(has_database_text && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind == TypeKind::kJson) {

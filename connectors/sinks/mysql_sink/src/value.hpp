@@ -11,7 +11,7 @@ namespace sluice::mysql_sink {
 using mysql::ColumnType, mysql::Connection, mysql::lower_case, mysql::quote_name, mysql::reject_record, mysql::Table;
 using sql::Column, sql::Field, sql::RowChange;
 
-// Appends a field of `change` as a literal that suits its column. Throws RecordError.
-void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);
+// Appends a field as a literal that suits its column. Throws RecordError.
+void append_value(const Connection& connection, bool has_database_text, const Field& cell, std::string& sql);
 
 }  // namespace sluice::mysql_sink

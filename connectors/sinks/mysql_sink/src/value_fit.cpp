@@ -43,10 +43,14 @@ std::optional<std::string> money_to_decimal(std::string_view text) {
 
 }  // namespace
 
-ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter,
-                   bool fits_values, bool allows_rounding)
+ValueFit::ValueFit(const Table& table, const rows::Description& row, std::string_view collation, sql::RowFitter& fitter, bool fits_values,
+                   bool allows_rounding)
     : table_(table), collation_(collation), fitter_(fitter), allows_rounding_(allows_rounding) {
-  const std::vector<sql::TrackedColumn> columns = mirror::track_columns(source_columns);
+  row.check_native_types();
+  std::vector<sql::TrackedColumn> columns;
+  for (const rows::Column& column : row.columns) {
+    if (column.native) columns.push_back(*column.native);
+  }
   const std::vector<std::string> types = map_types(columns, {.native_types = fits_values});
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Table::Definition* const target = table.definition(columns[i].name);

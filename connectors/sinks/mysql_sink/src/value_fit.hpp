@@ -17,8 +17,8 @@ namespace sluice::mysql_sink {
 // rejected, or goes to the RowFitter if the sink has chosen its column's type.
 class ValueFit {
  public:
-  // `table` outlives this object. `collation` is named in hints. Without `source_columns`, only numbers and times are checked.
-  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter, bool fits_values,
+  // `table` outlives this object. `collation` is named in hints. Without native types, only numbers and times are checked.
+  ValueFit(const Table& table, const rows::Description& row, std::string_view collation, sql::RowFitter& fitter, bool fits_values,
            bool allows_rounding);
 
   // Converted fields point into this object until the next call. Throws RecordError with the migration as its hint.

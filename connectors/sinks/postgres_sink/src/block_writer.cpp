@@ -7,8 +7,8 @@
 
 namespace sluice::postgres {
 
-BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options)
-    : changes_(changes), config_(config), options_(options) {
+BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const rows::Description& description, const Options& options)
+    : changes_(changes), config_(config), description_(description), options_(options) {
   options_.change.in_block = true;
 }
 
@@ -29,7 +29,7 @@ inline bool BlockWriter::passes(std::size_t column) {
 
 bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
   change_ = first;
-  changes_.write(change_, options_.change);
+  changes_.write(change_, description_, options_.change);
   const blocks::Template& shape = rows.block.shape();
   const auto has_name = [](const Field& field, const std::string& name) { return field.value.key() == name; };
   const auto may_widen = [&](const auto& entry) { return options_.widens_for_values && entry.second.chosen; };
@@ -90,14 +90,12 @@ void BlockWriter::plan(const blocks::Block& block) {
     const Column& column = *changes_.current_->table->column(parameter.column);
     const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();
     if (config_.mode != Mode::kCdc && config_.fits_values() && column.chosen && !is_database_bytes) rule.storage = column.storage;
-    const TableSchema* const described = options_.change.source ? options_.change.source->declared : nullptr;
-    const TableColumn* const source = described == nullptr ? nullptr : described->find(change_.values[parameter.field].name);
+    const rows::Column* const source = description_.find_declared(change_.values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
-    if (changes_.current_->table->has_text_column(column.name) &&
-        changes_.bytes_.is_binary(change_, described, change_.values[parameter.field]))
+    if (changes_.current_->table->has_text_column(column.name) && changes_.bytes_.is_binary(description_, change_.values[parameter.field]))
       rule.is_converted = true;
     rule.has_database_text = statement.fields_are_text();
-    if (options_.change.source && changes_.fitter_.forbids_rounding(column, change_)) rule.checked = column;
+    if (options_.change.checks_values && changes_.fitter_.forbids_rounding(column, description_)) rule.checked = column;
   }
 }
 
@@ -128,7 +126,7 @@ void BlockWriter::write_converted(const RowChange& first, const blocks::Template
   for (Field& key : change_.match) {
     if (const auto value = std::ranges::find(change_.values, key.name, &Field::name); value != change_.values.end()) key = *value;
   }
-  changes_.write(change_, options_.change);
+  changes_.write(change_, description_, options_.change);
 }
 
 }  // namespace sluice::postgres

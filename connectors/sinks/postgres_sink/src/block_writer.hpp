@@ -23,7 +23,7 @@ class BlockWriter {
     bool widens_for_values = false;  // each row may widen a column whose type the sink has chosen
   };
 
-  BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options);
+  BlockWriter(ChangeWriter& changes, const SinkConfig& config, const rows::Description& description, const Options& options);
 
   // `first` is the change of the first row, which must be new. Returns false if only that row was written.
   // The server's errors can surface in a later write or in finish.
@@ -39,6 +39,7 @@ class BlockWriter {
 
   ChangeWriter& changes_;
   const SinkConfig& config_;
+  const rows::Description& description_;
   Options options_;
   std::string planned_sql_;
   std::vector<CellRule> rules_;  // for each column of the block

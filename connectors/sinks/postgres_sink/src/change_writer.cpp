@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/value_check.hpp"
 #include "debezium_values.hpp"
 #include "misfit_errors.hpp"
@@ -17,7 +16,7 @@ constexpr std::size_t kCachedStatementsMax = 1024;
 
 }  // namespace
 
-void ChangeWriter::write(RowChange& change, const Options& options) {
+void ChangeWriter::write(RowChange& change, const rows::Description& row, const Options& options) {
   if (statements_.size() >= kCachedStatementsMax) {
     finish();
     forget();
@@ -31,27 +30,26 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   if (change.operation == ChangeOperation::kTruncate) {
     pause();
     sets_.clear();
-    if (options.staging.empty()) return table(change.schema, change.table).truncate(change, options.source_slot, options.atomic);
+    if (options.staging.empty()) return table(change.schema, change.table).truncate(change, row, options.source_slot, options.atomic);
     sql_.query("TRUNCATE " + table("", options.staging).sql_name());
     return;
   }
-  const Cached* cached = &statement(change, options, "");
-  const TableSchema* const described = options.source ? options.source->declared : nullptr;
-  bytes_.convert(change, described, [&](std::string_view name) { return cached->table->has_text_column(name); });
-  if (config_.mode != Mode::kCdc && fit_values(*cached, change, described)) cached = &statement(change, options, "");
+  const Cached* cached = &statement(change, row, options, "");
+  bytes_.convert(change, row, [&](std::string_view name) { return cached->table->has_text_column(name); });
+  if (config_.mode != Mode::kCdc && fit_values(*cached, change, row)) cached = &statement(change, row, options, "");
   const bool finds_row = change.operation == ChangeOperation::kUpdate || change.operation == ChangeOperation::kDelete;
   RowLocators::Locator* locator = nullptr;
   if (options.locates && change.match_whole_row && finds_row) {
     sets_.send();
     locator = locators_.use(*cached->table, change);
-    if (locator != nullptr) cached = &statement(change, options, locator->name);
+    if (locator != nullptr) cached = &statement(change, row, options, locator->name);
   }
   const TargetTable* const target = cached->table;
   const Statement& chosen = cached->statement;
-  check_values(*cached, change, options);
-  if (sql::lacks_exact_types(change)) convert_debezium_values(*target, change, fitted_);
-  chosen.bind(change, row_, scratch_);
-  if (!sql::has_database_text(change)) {
+  check_values(*cached, change, row, options);
+  if (row.is_approximate) convert_debezium_values(*target, change, fitted_);
+  chosen.bind(change, row.has_zero_dates, row_, scratch_);
+  if (!row.has_database_text) {
     for (const std::size_t field : chosen.binary_values()) base64_.check(change.table, change.values[field]);
   }
   const bool is_new = change.operation == ChangeOperation::kInsert || (options.optimistic && change.expect_new);
@@ -78,25 +76,25 @@ void ChangeWriter::find_columns(const Cached& cached, RowChange& change) {
   for (Field& field : change.match) field.column = cached.table->column(field.name);
 }
 
-bool ChangeWriter::fit_values(const Cached& cached, RowChange& change, const TableSchema* described) {
+bool ChangeWriter::fit_values(const Cached& cached, RowChange& change, const rows::Description& row) {
   if (!cached.table->needs_fitting() && !config_.load.has_plan()) return false;
   find_columns(cached, change);
   const std::size_t count = change.values.size();
   // The new statement adds the missing columns.
-  static_cast<void>(fitter_.fit_row(change, described));
+  static_cast<void>(fitter_.fit_row(change, row));
   return change.values.size() != count;
 }
 
-void ChangeWriter::check_values(const Cached& cached, RowChange& change, const Options& options) {
-  const bool lacks_types = sql::lacks_exact_types(change);
-  if (!options.source && !lacks_types && options.optimistic) return;
+void ChangeWriter::check_values(const Cached& cached, RowChange& change, const rows::Description& row, const Options& options) {
+  const bool lacks_types = row.is_approximate;
+  if (!options.checks_values && !lacks_types && options.optimistic) return;
   find_columns(cached, change);
-  const Field* rounded = options.source || lacks_types ? fitter_.find_rounded(change.values, change) : nullptr;
-  if (rounded == nullptr && lacks_types) rounded = fitter_.find_rounded(change.match, change);
+  const Field* rounded = options.checks_values || lacks_types ? fitter_.find_rounded(change.values, row) : nullptr;
+  if (rounded == nullptr && lacks_types) rounded = fitter_.find_rounded(change.match, row);
   if (rounded != nullptr) reject_rounded(*cached.table, *rounded, /*waits=*/lacks_types);
   // The server has rejected some row of the batch.
   if (options.optimistic) return;
-  const bool names_row = !sql::has_debezium_schema(change) && sql::is_from_mysql(change);
+  const bool names_row = row.has_zero_dates && row.native_types != rows::NativeTypes::kFields;
   if (names_row || config_.load.direct) reject_out_of_range(*cached.table, change, names_row);
 }
 
@@ -125,10 +123,11 @@ TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name)
   return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
 }
 
-const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, const Options& options, std::string_view locator) {
+const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, const rows::Description& row, const Options& options,
+                                                    std::string_view locator) {
   const std::string_view staging = options.staging;
   // The separators never occur in UTF-8.
-  const bool fields_are_text = config_.mode == Mode::kCdc || sql::has_database_text(change);
+  const bool fields_are_text = config_.mode == Mode::kCdc || row.has_database_text;
   shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
             static_cast<char>(fields_are_text),  static_cast<char>(staging.empty()),        static_cast<char>(locator.empty())};
   shape_.append(change.schema).append("\xFF").append(change.table);
@@ -140,7 +139,7 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
   pause();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
-  target->adapt(change, options.source.value_or(sql::RowSource()));
+  target->adapt(change, row);
   if (!staging.empty()) {
     TargetTable& staged = table("", staging);
     staged.adapt_like(*target, change);

@@ -3,7 +3,6 @@
 
 #include <deque>
 #include <map>
-#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -25,8 +24,8 @@ class ChangeWriter {
     bool atomic = false;
     bool in_sets = false;  // the caller needs to know only whether a change failed, and not which
     bool locates = false;  // use RowLocators; the caller calls drop_unused_locators regularly
-    // Unset in a mirror that has compared the source's types with the target's, so that no value needs a check.
-    std::optional<sql::RowSource> source = {};
+    // False in a mirror that has compared the source's types with the target's, so that no value needs a check.
+    bool checks_values = false;
     bool in_block = false;  // many like rows follow
   };
 
@@ -39,7 +38,7 @@ class ChangeWriter {
         locators_(sql, writer_, context) {}
 
   // Errors surface in a later write or in finish.
-  void write(RowChange& change, const Options& options);
+  void write(RowChange& change, const rows::Description& row, const Options& options);
   void finish();
   // Sends the changes, so that other statements can follow. It also waits for their results, unless the writer runs ahead.
   void pause();
@@ -71,10 +70,11 @@ class ChangeWriter {
 
   static void find_columns(const Cached& cached, RowChange& change);
   // Returns true if the change has gained fields.
-  [[nodiscard]] bool fit_values(const Cached& cached, RowChange& change, const TableSchema* described);
+  [[nodiscard]] bool fit_values(const Cached& cached, RowChange& change, const rows::Description& row);
   // Throws for a value that the server would change, or would reject without naming its column.
-  void check_values(const Cached& cached, RowChange& change, const Options& options);
-  [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
+  void check_values(const Cached& cached, RowChange& change, const rows::Description& row, const Options& options);
+  [[nodiscard]] const Cached& statement(const RowChange& change, const rows::Description& row, const Options& options,
+                                        std::string_view locator);
 
   Connection& sql_;
   const SinkConfig& config_;

@@ -484,17 +484,18 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
   const bool is_needless = change.operation == ChangeOperation::kTruncate && empty_ == target && !options.staging && !config_.fire_triggers;
   before_write(target);
   if (is_needless) return;
+  const rows::Description* row = &describer_.describe(change);
   if (change.operation == ChangeOperation::kTruncate) {
     const bool may_suspend = !options.staging && !is_replica_ && !config_.fire_triggers && config_.apply_truncates;
     if (may_suspend && suspender_.has_active_objects(target) && table(target).exists() && !is_empty(target))
       suspend(target, /*empties=*/true);
     if (!options.atomic) before_ddl();
-    reserved_.rename(change, nullptr, is_system_column);
+    row = &describer_.rename_last(is_system_column, sql::unreserved_name);
   }
   use_stored_names(change);
   const std::string staging = prepare_staged_write(target, options);
   writer_.write(
-      change,
+      change, *row,
       {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic, .locates = true});
 }
 
@@ -506,7 +507,8 @@ bool MirrorTables::write_block(const TargetName& target, RowChange& first, const
   ParallelCopy& parallel = writer_.parallel();
   if (options.may_repeat && parallel.is_large(qualified(target), rows.block.bytes().size()) && !has_ddl_) parallel.allow(qualified(target));
   const bool is_whole =
-      BlockWriter(writer_, config_, {.change = {.optimistic = options.optimistic, .staging = staging}}).write(first, rows);
+      BlockWriter(writer_, config_, describer_.describe(first), {.change = {.optimistic = options.optimistic, .staging = staging}})
+          .write(first, rows);
   parallel.forbid();
   return is_whole;
 }

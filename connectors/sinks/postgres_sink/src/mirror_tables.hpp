@@ -7,9 +7,9 @@
 #include <string>
 
 #include "change_writer.hpp"
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/mirror/bulk_sql.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
-#include "connectors/lib/sql/stored_names.hpp"
 #include "deferred_keys.hpp"
 #include "suspender.hpp"
 
@@ -97,7 +97,7 @@ class MirrorTables final : public sql::MirrorTarget {
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
   std::vector<std::string> beginning_;  // the tables whose snapshots have yet to begin in this transaction
-  sql::ReservedColumns reserved_;
+  rows::Describer describer_;
   std::map<TargetName, bool> long_names_;                          // see is_tracked_in_full
   std::map<std::string, std::string, std::less<>> matched_names_;  // see name_of
   TargetName written_;                                             // the last table that was written or altered

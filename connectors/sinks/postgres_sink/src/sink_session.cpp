@@ -173,9 +173,9 @@ void SinkSession::reload(const RowChange& change) {
   writer_.table(change.schema, change.table).load();
 }
 
-void SinkSession::adapt(const RowChange& change, const sql::RowSource& source) {
+void SinkSession::adapt(const RowChange& change, const rows::Description& row) {
   writer_.finish();
-  if (writer_.table(change.schema, change.table).adapt(change, source, /*may_widen=*/true)) writer_.forget();
+  if (writer_.table(change.schema, change.table).adapt(change, row, /*may_widen=*/true)) writer_.forget();
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
@@ -186,8 +186,9 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   if (config_.mode == Mode::kCdc) match_other_case(*change);
   if (!preparer_.prepare(record, *change)) return;
   check_is_not_source(*change);
-  if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
-  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .source = preparer_.source()});
+  const rows::Description& row = preparer_.description();
+  if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, row, {});
+  writer_.write(*change, row, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .checks_values = true});
 }
 
 std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& rows, std::string_view topic) {
@@ -195,11 +196,12 @@ std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& row
   RowChange& change = *decoder_.decode(first, topic, unused);
   change.schema = config_.schema;
   if (!preparer_.prepare(first, change)) return 1;
-  const bool is_undescribed = preparer_.source().declared == nullptr && change.source_columns.empty();
-  const BlockWriter::Options options{.change = {.optimistic = true, .source = preparer_.source()},
+  const rows::Description& row = preparer_.description();
+  const bool is_undescribed = !row.is_declared && !row.has_native_types();
+  const BlockWriter::Options options{.change = {.optimistic = true, .checks_values = true},
                                      .widens_for_values = is_undescribed && planner_.rules().may_retype &&
                                                           (planner_.rules().follows_values || !planner_.rules().native_types)};
-  return BlockWriter(writer_, config_, options).write(change, rows) ? rows.count : 1;
+  return BlockWriter(writer_, config_, row, options).write(change, rows) ? rows.count : 1;
 }
 
 void SinkSession::rollback(bool /*first_attempt*/) {

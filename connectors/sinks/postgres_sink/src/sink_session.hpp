@@ -54,7 +54,7 @@ class SinkSession final : public sql::Session, private sql::TableEditor {
  private:
   [[nodiscard]] const sql::PlannedTable* find(const RowChange& change) override;
   void reload(const RowChange& change) override;
-  void adapt(const RowChange& change, const sql::RowSource& source) override;
+  void adapt(const RowChange& change, const rows::Description& row) override;
   [[nodiscard]] bool is_reserved(const RowChange& /*change*/, std::string_view name) override { return sql::is_system_column(name); }
   void match_names(RowChange& change) override;
   void check_is_not_source(const RowChange& change);

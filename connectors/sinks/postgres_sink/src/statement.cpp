@@ -9,7 +9,6 @@
 
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
-#include "connectors/lib/sql/row_origin.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -61,11 +60,6 @@ std::string_view field_as_text(const Field& field, TypeKind target, bool is_text
     field.value.append_json(scratch);
   }
   return scratch;
-}
-
-// From another source, a zero date is bad input, which the server rejects.
-bool is_mysql_zero_date(const RowChange& change, const Field& field) {
-  return sql::is_zero_date(field.value.text()) && sql::is_from_mysql(change);
 }
 
 // Such as ` in the row with id = 7`. Empty for a row without a key.
@@ -310,7 +304,7 @@ std::string Statement::condition(const TargetTable& table, const RowChange& chan
   return fmt::format("(tableoid, ctid) = (TABLE sluice_located UNION ALL {} LIMIT 1)", scan);
 }
 
-void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const {
+void Statement::bind(const RowChange& change, bool has_zero_dates, Tuple& row, std::vector<std::string>& scratch) const {
   row.resize(parameters_.size());
   scratch.resize(std::max(scratch.size(), row.size()));
   for (std::size_t i = 0; i < row.size(); ++i) {
@@ -321,7 +315,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
       continue;
     }
     std::string_view text = field_as_text(field, source.kind, fields_are_text_, scratch[i]);
-    if (source.kind == TypeKind::kTimestamp && is_mysql_zero_date(change, field)) text = "-infinity";
+    if (source.kind == TypeKind::kTimestamp && has_zero_dates && sql::is_zero_date(field.value.text())) text = "-infinity";
     if (source.is_uuid && fields_are_text_) text = uuid_text(text);
     row[i].kind = Cell::Kind::kText;
     row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i], change);

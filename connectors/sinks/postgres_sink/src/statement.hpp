@@ -35,7 +35,8 @@ class Statement {
   Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, const SinkConfig& config, std::string_view locator);
 
   // Points `row` at the change's parameter values. `scratch` holds those that need conversion.
-  void bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const;
+  // Without `has_zero_dates`, such a date is bad input, which the server rejects.
+  void bind(const RowChange& change, bool has_zero_dates, Tuple& row, std::vector<std::string>& scratch) const;
   [[nodiscard]] const std::string& sql() const { return sql_; }
   // Empty if COPY cannot replace the statement.
   [[nodiscard]] const std::string& copy_sql() const { return copy_sql_; }

@@ -11,7 +11,6 @@
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "connectors/lib/sql/creation_hints.hpp"
-#include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "enum_types.hpp"
 #include "statement.hpp"
@@ -247,43 +246,42 @@ std::string TargetTable::with_options(std::string_view name, std::string type, c
   return fmt::format("{} DEFAULT {}", type, value_literal(json, added, config_));
 }
 
-std::string TargetTable::source_type(const ColumnDescription& source) {
-  const std::string type = resolve_type(sql_, source.native_type, source.native_modifier, source.base_type, source.base_modifier);
-  return type == "text" && config_.native_types && source.base_modifier == cdc::kTextArrayModifier ? "text[]" : type;
+std::string TargetTable::source_type(const rows::Column& source) {
+  const mirror::TrackedColumn& native = *source.native;  // NOLINT(bugprone-unchecked-optional-access): the caller checks it
+  const std::string type = resolve_type(sql_, native.type, native.modifier, native.base_type, native.base_modifier);
+  return type == "text" && config_.native_types && native.base_modifier == cdc::kTextArrayModifier ? "text[]" : type;
 }
 
-std::string TargetTable::define(sql::PlannedColumn planned, const RowChange& change, const sql::RowSource& source) {
+std::string TargetTable::define(sql::PlannedColumn planned, const rows::Description& row) {
   TableColumn& wanted = planned.wanted;
+  const rows::Column* const exact = row.find_exact(wanted.name);
   const bool is_mirror = config_.mode == Mode::kCdc;
   if (!is_mirror) wanted.name = free_column_name(wanted.name);
   if (wanted.name == config_.payload_column) wanted.type = {.kind = TypeKind::kJson};
-  const bool has_database_text =
-      source.declared != nullptr ? source.declared->has_database_text : is_mirror || !change.source_columns.empty();
   // Before edition 3, the column of a field that a description omits gets no comment, so the sink does not widen it.
-  const bool is_omitted =
-      source.declared != nullptr && !plan_rules(config_).follows_values && declared_type(source.declared, wanted.name) == nullptr;
-  const std::string type = planned.source ? source_type(*planned.source) : choose_type(wanted, has_database_text || is_omitted);
-  return fmt::format("{} {}", checked_name(wanted.name), with_options(wanted.name, type, {source.column_options, source.declared}));
+  const bool is_omitted = row.is_declared && !plan_rules(config_).follows_values && row.declared_type(wanted.name) == nullptr;
+  const std::string type = exact != nullptr ? source_type(*exact) : choose_type(wanted, is_mirror || row.is_from_database || is_omitted);
+  return fmt::format("{} {}", checked_name(wanted.name), with_options(wanted.name, type, sql::ColumnOptions(row)));
 }
 
-void TargetTable::create(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source) {
+void TargetTable::create(const sql::TablePlan& plan, const rows::Description& row) {
   std::string columns;
   std::string key;
-  for (const sql::PlannedColumn& planned : plan.columns) append_item(columns, define(planned, change, source));
+  for (const sql::PlannedColumn& planned : plan.columns) append_item(columns, define(planned, row));
   for (const std::string& name : plan.key) append_item(key, checked_name(config_.mode == Mode::kCdc ? name : free_column_name(name)));
   if (!key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
   apply_definitions(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
 }
 
-bool TargetTable::alter(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source) {
+bool TargetTable::alter(const sql::TablePlan& plan, const rows::Description& row) {
   std::string actions;
   bool retypes = false;
   for (const sql::PlannedColumn& planned : plan.columns) {
     const TableColumn& wanted = planned.wanted;
     const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(wanted)); };
     if (planned.present == nullptr) {
-      append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(planned, change, source));
+      append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(planned, row));
     } else if (stored(wanted.type) == stored(planned.present->chosen.value_or(Type()))) {
       columns_.at(wanted.name).chosen = wanted.type;  // the column holds both types
     } else {
@@ -296,7 +294,7 @@ bool TargetTable::alter(const sql::TablePlan& plan, const RowChange& change, con
   return retypes;
 }
 
-void TargetTable::require_columns(const RowChange& change) const {
+void TargetTable::require_columns(const RowChange& change, const rows::Description& row) const {
   for (const auto* fields : {&change.values, &change.match}) {
     for (const Field& field : *fields) {
       const bool is_essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
@@ -304,14 +302,13 @@ void TargetTable::require_columns(const RowChange& change) const {
       const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
       const ErrorDetail detail{.hint = sql::missing_column_hint(config_, is_essential)};
       // After a schema change at the source, every following record would fail too.
-      if (is_essential || !change.source_columns.empty() || config_.mode == Mode::kCdc)
-        throw ConnectorError("postgres.setup", text, detail);
+      if (is_essential || row.has_native_types() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
       throw RecordError("postgres.record", text, detail);
     }
   }
 }
 
-bool TargetTable::adapt(const RowChange& change, const sql::RowSource& source, bool may_widen) {
+bool TargetTable::adapt(const RowChange& change, const rows::Description& row, bool may_widen) {
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
   if (!may_widen && exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return false;
   check_fields(change.values);
@@ -320,10 +317,10 @@ bool TargetTable::adapt(const RowChange& change, const sql::RowSource& source, b
   comments_.clear();
   load();
   const sql::TablePlanner planner(plan_rules(config_));
-  if (!exists_ && config_.may_create_table()) create(planner.plan(change, source.declared, nullptr), change, source);
+  if (!exists_ && config_.may_create_table()) create(planner.plan(change, row, nullptr), row);
   require_exists();
-  const bool retypes = alter(planner.plan(change, source.declared, this, may_widen && source.may_widen), change, source);
-  require_columns(change);
+  const bool retypes = alter(planner.plan(change, row, this, may_widen), row);
+  require_columns(change, row);
   return retypes;
 }
 
@@ -342,9 +339,9 @@ void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) 
   load();
 }
 
-void TargetTable::truncate(const RowChange& change, std::string_view source_slot, bool atomic) {
-  if (!exists_ && change.source_columns.empty()) return;  // nothing to empty, and nothing to create the table from
-  adapt(change);
+void TargetTable::truncate(const RowChange& change, const rows::Description& row, std::string_view source_slot, bool atomic) {
+  if (!exists_ && !row.has_native_types()) return;  // nothing to empty, and nothing to create the table from
+  adapt(change, row);
   const Rows facts = sql_.read(R"(
       SELECT EXISTS (SELECT FROM pg_replication_slots, pg_control_system(), pg_publication_tables
                      WHERE system_identifier || '/' || slot_name = $2 AND database = current_database()
@@ -355,7 +352,7 @@ void TargetTable::truncate(const RowChange& change, std::string_view source_slot
   if (facts.flag(0, 0)) refuse_source_table(sql_name_);
   if (!config_.apply_truncates) return;
   enqueue_ddl(sql_, fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
-  if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
+  if (config_.create_tables && primary_key_.empty() && row.has_native_types()) add_source_key(row);
 }
 
 bool TargetTable::has_unique_index(const std::string& name_literals) {
@@ -370,20 +367,20 @@ bool TargetTable::has_unique_index(const std::string& name_literals) {
 }
 
 // A source table that gains a key is sent again, starting with a truncate.
-void TargetTable::add_source_key(const RowChange& change) {
-  const auto source_columns = describe_columns(change.source_columns);
+void TargetTable::add_source_key(const rows::Description& row) {
+  row.check_native_types();
   std::string actions;
   std::string key;
   std::string literals;
-  for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
-    const Column* const present = column_in_any_case(stored_name(source.name));
-    append_item(literals, string_literal(present != nullptr ? present->name : source.name));
-    if (present != nullptr && std::ranges::count(source_columns, present->name, &ColumnDescription::name) == 0) {
+  for (const std::string& name : row.native_key) {
+    const Column* const present = column_in_any_case(stored_name(name));
+    append_item(literals, string_literal(present != nullptr ? present->name : name));
+    if (present != nullptr && row.find_native(present->name) == nullptr) {
       append_item(key, present->quoted);
       continue;
     }
-    append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", checked_name(source.name), source_type(source)));
-    append_item(key, quote(source.name));
+    append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", checked_name(name), source_type(*row.find_native(name))));
+    append_item(key, quote(name));
   }
   if (key.empty() || has_unique_index(literals)) return;
   append_item(actions, fmt::format("ADD PRIMARY KEY ({})", key));

@@ -61,13 +61,13 @@ class TargetTable final : public sql::PlannedTable {
 
   // Creates the table, or adds and widens its columns, if the configuration allows. Throws if a field still has no column.
   // Returns true if a column has another type, which outdates the prepared statements for the table.
-  bool adapt(const RowChange& change, const sql::RowSource& source = {}, bool may_widen = false);
+  bool adapt(const RowChange& change, const rows::Description& row, bool may_widen = false);
   void load();
   // Adds the columns of `model` that the change needs and this table lacks, and takes over the types of the others.
   void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
   // `source_slot` is the value of kSlotHeader. With `atomic`, concurrent readers keep seeing the old rows until the commit.
-  void truncate(const RowChange& change, std::string_view source_slot, bool atomic);
+  void truncate(const RowChange& change, const rows::Description& row, std::string_view source_slot, bool atomic);
 
   // Returns false if this definition has seen the same lookup before.
   [[nodiscard]] bool note_lookup(const std::string& expressions) { return lookups_.insert(expressions).second; }
@@ -95,18 +95,18 @@ class TargetTable final : public sql::PlannedTable {
  private:
   void read_definition();
   [[nodiscard]] bool has_unique_index(const std::string& name_literals);
-  void add_source_key(const RowChange& change);
-  void create(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source);
+  void add_source_key(const rows::Description& row);
+  void create(const sql::TablePlan& plan, const rows::Description& row);
   // Returns true if it has retyped a column.
-  [[nodiscard]] bool alter(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source);
-  void require_columns(const RowChange& change) const;
+  [[nodiscard]] bool alter(const sql::TablePlan& plan, const rows::Description& row);
+  void require_columns(const RowChange& change, const rows::Description& row) const;
   // Runs DDL with the comments of the columns that choose_type has chosen, and reloads the definition.
   void apply_definitions(const std::string& statement);
   // A key must hold every value exactly, so it is native only if it has bytes.
   [[nodiscard]] bool is_native(const TableColumn& wanted) const;
   [[nodiscard]] std::string choose_type(const TableColumn& wanted, bool has_database_text);
-  [[nodiscard]] std::string source_type(const ColumnDescription& source);
-  [[nodiscard]] std::string define(sql::PlannedColumn planned, const RowChange& change, const sql::RowSource& source);
+  [[nodiscard]] std::string source_type(const rows::Column& source);
+  [[nodiscard]] std::string define(sql::PlannedColumn planned, const rows::Description& row);
   // The column's type, followed by its DEFAULT clause.
   [[nodiscard]] std::string with_options(std::string_view name, std::string type, const sql::ColumnOptions& options);
 

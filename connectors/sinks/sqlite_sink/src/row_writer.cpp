@@ -67,18 +67,14 @@ RowWriter::RowWriter(Database& database, const Context& context, values::MisfitR
 }
 
 void RowWriter::describe(const Record& record) {
-  const TableSchema none;
-  const TableSchema* found = descriptions_.read_closest(record);
-  if (found == nullptr) found = &none;
-  if (*found != description_) {
-    description_ = *found;
-    slots_.clear();
-  }
-  if (rules_.upserts && rules_.key.empty()) rules_.key = sluice::key_names(description_.columns);
+  const rows::Description* const found = &describer_.describe(record);
+  if (found != description_) slots_.clear();
+  description_ = found;
+  if (rules_.upserts && rules_.key.empty()) rules_.key = description_->key;
 }
 
 Type RowWriter::described_type(std::string_view field) const {
-  const TableColumn* const column = description_.find(field);
+  const rows::Column* const column = description_->find_declared(field);
   return column == nullptr ? Type() : column->type;
 }
 
@@ -159,7 +155,7 @@ void RowWriter::read_fields(JsonValue row) {
   change_.values.clear();
   for (const JsonValue field : row) change_.values.push_back({.name = field.key(), .value = field});
   if (!slots_.empty() && std::ranges::equal(change_.values, slots_, {}, &sql::Field::name, &Slot::field)) return;
-  planner_.drop_untyped_nulls(change_, &description_, this);
+  planner_.drop_untyped_nulls(change_, *description_, this);
   if (slots_.empty() || !std::ranges::equal(change_.values, slots_, {}, &sql::Field::name, &Slot::field)) prepare();
 }
 
@@ -202,7 +198,7 @@ void RowWriter::define() {
   const bool exists = table_.exists();
   if (!exists && !planner_.rules().may_add)
     throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it, or set `create_tables = true`."});
-  for (const sql::PlannedColumn& planned : planner_.plan(change_, &description_, exists ? this : nullptr).columns) {
+  for (const sql::PlannedColumn& planned : planner_.plan(change_, *description_, exists ? this : nullptr).columns) {
     if (sql::has_character(planned.wanted.name, '\0')) reject_row("a column's name cannot have a NUL character");
     const Column added{.name = planned.wanted.name, .declared = declared_type(planned.wanted.type)};
     exists ? add_column(database_, table_, added) : table_.columns.push_back(added);
@@ -222,7 +218,7 @@ void RowWriter::define() {
 void RowWriter::prepare() {
   slots_.clear();
   if (rules_.upserts && rules_.key.empty()) {
-    const TableSchema* const declared = description_.columns.empty() ? nullptr : &description_;
+    const rows::Description* const declared = description_->columns.empty() ? nullptr : description_;
     sql::KeylessTables(context_, kError, rules_.settings.requires_keys()).admit(declared, rules_.shown);
   }
   std::vector<std::string> fields;
@@ -241,7 +237,7 @@ void RowWriter::prepare() {
     const bool is_ours = is_new || (table_.is_ours && !rules_.has_users_types && planner_.rules().may_add);
     slots_.push_back(
         {.field = field,
-         .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_.has_database_text), source),
+         .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_->is_from_database), source),
          .is_key = has_name(rules_.key, field),
          .is_ours = is_ours,
          .is_earlier = is_ours && !is_new});
@@ -290,7 +286,7 @@ bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
 
 Fit RowWriter::decode(const Slot& slot, JsonValue field) {
   const TypeKind kind = slot.storage.kind;
-  Fit fit = decoder_.decode(field, slot.storage, description_.has_database_text, decoded_);
+  Fit fit = decoder_.decode(field, slot.storage, description_->is_from_database, decoded_);
   if (slot.storage.notation || (kind != TypeKind::kBool && !values::is_number_kind(kind))) return fit;
   if (fit == Fit::kReplaced && field.text() != ".") fit = decode_text(usual_spelling(field.text(), kind), slot.storage, decoded_);
   // Sluice would have chosen text for 007.

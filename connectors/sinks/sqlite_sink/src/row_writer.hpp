@@ -5,6 +5,7 @@
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
+#include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/table_planner.hpp"
 #include "connectors/lib/tables/settings.hpp"
 #include "tables.hpp"
@@ -77,10 +78,10 @@ class RowWriter final : private sql::PlannedTable {
   WriteRules rules_;
   const sql::TablePlanner planner_;
   Definition table_;
-  TableSchemaReader descriptions_;
-  TableSchema description_;
-  std::vector<Slot> slots_;    // empty until prepare
-  std::vector<Value> values_;  // of the slots, and then of their columns of originals
+  rows::Describer describer_{{.uses_closest_types = true}};
+  const rows::Description* description_ = nullptr;  // of the current row
+  std::vector<Slot> slots_;                         // empty until prepare
+  std::vector<Value> values_;                       // of the slots, and then of their columns of originals
   std::vector<std::pair<std::size_t, values::Fit>> row_misfits_;
   sql::RowChange change_;  // only its values
   Database::Statement insert_;
