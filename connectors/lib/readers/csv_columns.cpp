@@ -7,6 +7,7 @@
 #include <bit>
 #include <utility>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/plan/planned_values.hpp"
@@ -15,6 +16,9 @@ namespace sluice::readers {
 namespace {
 
 using ChosenKind = CsvColumns::Choices::Kind;
+
+// Each record has the description.
+constexpr std::size_t kDescribedJsonFieldsMax = 1024;
 
 // A database prints such a value in its own way: TRUE as 1, 19.9 as 19.90, and a time in another zone.
 bool loses_spelling(TypeKind kind) {
@@ -48,8 +52,14 @@ void plan_cells(const CsvColumns::Column& column, const ColumnSurvey::Verdict& v
 
 }  // namespace
 
+ColumnSurvey CsvColumns::new_survey() const {
+  ColumnSurvey survey(!options_.survey);
+  if (detects_tables_ && options_.null_values.empty()) survey.allow_missing_words();
+  return survey;
+}
+
 CsvColumns::Column& CsvColumns::column(const std::string& name) {
-  const auto [entry, is_new] = columns_.try_emplace(csv_column_key(name), Column{.survey = ColumnSurvey(!options_.survey)});
+  const auto [entry, is_new] = columns_.try_emplace(csv_column_key(name), Column{.survey = new_survey()});
   if (is_new) stored_plan_.clear();
   return entry->second;
 }
@@ -116,6 +126,7 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
   all.has_semicolons = delimiters.has_semicolons;
   all.has_only_commas = delimiters.has_only_commas;
   std::vector<ColumnSurvey> merged = surveyed.surveys;
+  if (!detects_tables_) std::ranges::for_each(merged, &ColumnSurvey::forbid_missing_words);
   const auto for_known_columns = [&](const auto& visit) {
     for (std::size_t i = 0; i < merged.size(); ++i) {
       if (const auto known = columns_.find(csv_column_key(surveyed.names[i])); known != columns_.end()) visit(known->second, i);
@@ -132,6 +143,30 @@ void CsvColumns::add_file(const SurveyedColumns& surveyed, const CsvLayout& layo
     added.survey = std::move(merged[i]);
     set_type(added, surveyed.names[i], conclude(added, all));
   }
+}
+
+void CsvColumns::add_json_file(const SurveyedColumns& surveyed) {
+  for (std::size_t i = 0; i < surveyed.names.size(); ++i) {
+    auto field = std::ranges::find(json_fields_, surveyed.names[i], &JsonField::name);
+    if (field == json_fields_.end() && json_fields_.size() == kDescribedJsonFieldsMax) continue;
+    if (field == json_fields_.end()) field = json_fields_.insert(field, {.name = surveyed.names[i]});
+    const ColumnSurvey::Verdict verdict = surveyed.surveys[i].conclude({}, {.infer_types = true});
+    if (verdict.is_null || field->type.kind == TypeKind::kJson) continue;
+    const bool is_nested = verdict.type.kind == TypeKind::kJson;
+    const std::optional<Type> common =
+        is_nested || field->type.kind == TypeKind::kUnknown ? verdict.type : values::common_type(field->type, verdict.type);
+    const bool differs = field->type.kind != TypeKind::kUnknown && field->type.kind != verdict.type.kind;
+    field->type = common.value_or(Type{.kind = TypeKind::kString});
+    field->is_mixed = field->type.kind == TypeKind::kString && (field->is_mixed || differs || !verdict.forced_by.empty());
+  }
+  TableSchema schema;
+  for (const JsonField& field : json_fields_) schema.columns.push_back({.name = field.name, .type = field.is_mixed ? field.type : Type()});
+  json_description_ = std::ranges::any_of(json_fields_, &JsonField::is_mixed) ? format_table_schema(schema) : "";
+}
+
+void CsvColumns::add_notes(const std::vector<std::string>& notes, const std::string& file) {
+  if (std::exchange(last_notes_, notes) == notes) return;
+  for (const std::string& note : notes) guesses_.push_back(fmt::format("{}: {}", file, note));
 }
 
 CsvColumns::View CsvColumns::view(const std::vector<std::string>& names) {
@@ -163,7 +198,7 @@ void CsvColumns::check_row(const View& view, std::span<const CsvCell> cells) {
 }
 
 void CsvColumns::restore(Column& column, ColumnSurvey::Findings findings) const {
-  column.survey = ColumnSurvey(!options_.survey);
+  column.survey = new_survey();
   column.survey.merge(findings);
   column.planned = column.survey.findings();
 }

@@ -11,7 +11,8 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.column_retyped", sluice::CodeKind::kConflict,
      "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},
     {"file.compressed", sluice::CodeKind::kInvalidInput,
-     "A matching file is compressed and was skipped. Exclude it, decompress it, or set `compression` for gzip and zstd."},
+     "A matching file is compressed and was skipped. Exclude it, set `compression` for gzip and zstd, or load a workbook or ZIP archive "
+     "with `sluice copy`."},
     {"file.corrupt_state", sluice::CodeKind::kGiveUp,
      "file_source cannot decode its stored state; `sluice state show` prints it. With a new connector key, all files are read again."},
     {"file.line_cut", sluice::CodeKind::kInvalidInput,

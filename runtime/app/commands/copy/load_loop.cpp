@@ -94,7 +94,8 @@ class LoadLoop {
         attempt_(earlier.value_or(CopyAttempt{.run = random_copy_name("copy_loop_"),
                                               .slot = work.slot_name(),
                                               .began = format_rfc3339(system_clock().wall()),
-                                              .is_loop = true})),
+                                              .is_loop = true,
+                                              .edition = job.request.edition})),
         round_(job.options.replace && !resumes_ ? kReplacingRound : kFirstRound) {}
 
   Result<std::optional<ExitCode>> run() {
@@ -177,7 +178,7 @@ class LoadLoop {
       waits = waits || has_rest;
       if (number_or_zero(each.value(), "rows") == 0 && (has_rest || !array_field(each.value(), "held").empty())) has_empty_load = true;
       for (const json::value& held : array_field(each.value(), "held"))
-        problems.push_back(survey_failure(options_for_round(job_.options, round_), held));
+        problems.push_back(survey_failure(options_for_round(job_.options, round_), parsed_as<SurveyProblem>(held)));
     }
     show_problems(problems);
     // A replace is due until every table has rows.
