@@ -66,6 +66,13 @@ class AsJob(CopyCase):
         self.run_saved("shop", "t.db", "--one-table")
         self.assertEqual(self.query("t.db", "SELECT max(total), max(city) FROM shop"), [(2.5, "Köln")])
 
+    def test_save_warns_about_a_table_that_a_job_may_take_for_a_log(self):
+        for number, name in enumerate(("people.txt", "people.dat")):
+            self.write(name, "name\tcity\nAda\tLondon\nBob\tParis\n")
+            self.assertRegex(self.copy(name, "t.db", "--save", f"job{number}")["warnings"][0], f"{name} as lines .* --format csv")
+        self.run_saved("people.txt", "t.db", "--format", "csv")
+        self.assertEqual(self.query("t.db", "SELECT city FROM people"), [("London",), ("Paris",)])
+
     def test_save_needs_no_files_yet(self):
         (self.root / "later").mkdir()
         saved = self.copy("later", "t.db", "--save", "job")

@@ -8,6 +8,7 @@
 
 #include "runtime/app/commands/copy/input_tables.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
+#include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/base/printable.hpp"
 
 namespace sluice::app {
@@ -35,14 +36,30 @@ Result<void> check_job_reads_same_files(const Console& console, CopyJob& job, co
                 "Pass a file or a quoted glob that matches only the table's files.");
 }
 
+// A copy knows a table by its content. A job must also expect a log, so it needs a name such as *.csv, or an evident header.
+void check_format_is_named(const CopyJob& job, const std::vector<std::string>& files, std::vector<std::string>& warnings) {
+  const auto unnamed = std::ranges::find_if(files, [](const std::string& file) {
+    const std::string extension = file.substr(without_data_extension(file).size());
+    return extension.empty() || extension.starts_with(".txt") || extension == ".gz" || extension == ".zst";
+  });
+  if (unnamed == files.end() || !job.destination.is_database() || !job.options.format.empty() || job.given_source.contains("format"))
+    return;
+  warnings.push_back(fmt::format("the job may read {} as lines of text; if it is a table, save again with --format csv", *unnamed));
+}
+
 // The files may not exist yet, or only the service may be able to read them, so an input that cannot be listed is only a warning.
 Result<void> check_input(const Console& console, CopyJob job, const config::Environment& environment, std::vector<std::string>& warnings) {
   if (follows_by_loads(job)) job.options.follow = false;
-  if (!may_hold_several_tables(job)) return {};
+  if (!may_hold_several_tables(job)) {
+    if (job.reads_files_once()) check_format_is_named(job, {job.source.path}, warnings);
+    return {};
+  }
   const auto work = WorkDirectory::open(job.key(), environment);
   Result<InputListing> listing = work ? list_input_tables(console, job, **work) : Result<InputListing>(fail(work.error()));
   if (!listing)
     warnings.push_back(fmt::format("the job reads all files into one table, and they were not checked: {}", listing.error().message()));
+  if (listing && listing->tables.size() == 1 && !listing->tables.front().columns.empty())
+    check_format_is_named(job, shown_files_of(listing->tables.front()), warnings);
   Result<void> checked = listing ? check_job_reads_same_files(console, job, **work, *std::move(listing)) : Result<void>();
   if (work) (*work)->remove_if_unused();
   return checked;
