@@ -54,10 +54,12 @@ class AsJob(CopyCase):
             self.write(f"{directory}/orders.csv", "id,total\n1,2.5\n")
         self.write("shop/customers.csv", "name,city\nAnn,Köln\n")
         self.write("noted/README.md", "These are the orders.\n")
+        for name in ("o.csv", "o.csv.1"):
+            self.write(f"rotated/{name}", "id\n1\n")
         self.write("t.xlsx", workbook(Sheet1=[["id", "v"], [1, 2]]))
         self.write("t.zip", archive({"t.csv": "id,v\n1,2\n"}))
         for cause, *arguments in [("several tables (customers, orders)", "shop"), ("several tables", "shop", "--follow"), ("several tables", "shop/*.csv"),
-                                  ("also read customers.csv", "shop", "--table", "orders"), ("also read README.md", "noted"),
+                                  ("also read customers.csv", "shop", "--table", "orders"), ("also read README.md", "noted"), ("may be a copy", "rotated"),
                                   ("archives and workbooks", "t.xlsx"), ("archives and workbooks", "t.zip")]:
             with self.subTest(arguments):
                 self.assertIn(cause, self.refusal(arguments[0], "t.db", *arguments[1:], "--save", "job", code=2))
@@ -94,7 +96,7 @@ class AsJob(CopyCase):
     def test_a_destination_option_wins_over_the_default_format(self):
         self.write("t.csv", "id,phone\n1,+49 30\n")
         self.copy("t.csv", "out/", "--destination-option", "format=csv", "--compression", "gzip")
-        self.assertEqual([gzip.decompress(path.read_bytes()) for path in self.root.glob("out/t/*.csv.gz")], [b"id,phone\n1,+49 30\n"])
+        self.assertEqual([gzip.decompress(path.read_bytes()) for path in self.root.glob("out/t/*.csv.gz")], [b"id,phone\n1,'+49 30\n"])
 
 
 if __name__ == "__main__":

@@ -63,7 +63,9 @@ Result<void> check_sqlite_export(const CopyJob& job) {
 }
 
 json::object csv_settings(const CopyJob& job) {
-  return {{"delimiter", std::string(1, job.output.delimiter)}, {"escape_formulas", job.options.spreadsheet}};
+  // A directory whose CSV only --destination-option asks for has always had the sink's own default.
+  const bool escapes = job.options.spreadsheet || (!job.output.is_one_file && job.options.format != "csv");
+  return {{"delimiter", std::string(1, job.output.delimiter)}, {"escape_formulas", escapes}};
 }
 
 JobEnd local_file_end(const CopyJob& job) {

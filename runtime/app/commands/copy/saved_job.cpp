@@ -56,11 +56,14 @@ Result<void> check_input(const Console& console, CopyJob job, const config::Envi
   }
   const auto work = WorkDirectory::open(job.key(), environment);
   Result<InputListing> listing = work ? list_input_tables(console, job, **work) : Result<InputListing>(fail(work.error()));
-  if (!listing)
+  const bool is_refused = !listing && listing.error().is(Errc::kInvalidArgument);
+  if (!listing && !is_refused)
     warnings.push_back(fmt::format("the job reads all files into one table, and they were not checked: {}", listing.error().message()));
   if (listing && listing->tables.size() == 1 && !listing->tables.front().columns.empty())
     check_format_is_named(job, shown_files_of(listing->tables.front()), warnings);
-  Result<void> checked = listing ? check_job_reads_same_files(console, job, **work, *std::move(listing)) : Result<void>();
+  Result<void> checked = listing      ? check_job_reads_same_files(console, job, **work, *std::move(listing))
+                         : is_refused ? Result<void>(fail(listing.error()))
+                                      : Result<void>();
   if (work) (*work)->remove_if_unused();
   return checked;
 }
