@@ -112,6 +112,16 @@ class IntoMariadb(FromPostgres, MysqlMoveCase):
         self.copy(self.url, NEW, "--with-schema", "--replace", "--type", re.search("'(.*)'", objects[1])[1])
         self.assertEqual(self.new("SELECT id FROM users WHERE email = 'ann@x'"), "1")
 
+    def test_the_tables_that_are_copied_at_the_end_get_the_edition_that_the_move_began_with(self):
+        self.old("""CREATE TABLE p (code char(5) PRIMARY KEY); CREATE UNLOGGED TABLE c (id int PRIMARY KEY, code char(5) REFERENCES p);
+            INSERT INTO p VALUES ('ab'); INSERT INTO c VALUES (1, 'ab')""")
+        arguments = (OLD, self.url, "--source-option", "full_schema=true")
+        self.env["SLUICE_COPY_EDITION"] = "1"  # as in release 0.5
+        self.follow_until_ready(*arguments)
+        del self.env["SLUICE_COPY_EDITION"]
+        self.finish_move(*arguments)
+        self.assertEqual(self.my("SELECT id, length(c.code) FROM c JOIN p USING (code)"), "1|5")
+
     def test_a_table_without_a_key_is_copied_at_the_end(self):
         self.old("""CREATE TABLE rooms (n int NOT NULL UNIQUE); INSERT INTO rooms VALUES (1);
             CREATE TABLE members (id int PRIMARY KEY, room int REFERENCES rooms (n)); INSERT INTO members VALUES (1, 1)""")

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <charconv>
 #include <system_error>
 
 #include <fmt/format.h>
@@ -291,10 +292,13 @@ std::string CopyJob::key() const {
                                                                          : "save"))));
 }
 
+std::int64_t CopyJob::edition_of(const CopyAttempt& attempt) const {
+  return attempt.edition != 0 ? attempt.edition : destination.is_declared() ? 2 : 1;
+}
+
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   JobRequest out = request;
-  // An unfinished copy resumes with the defaults that it began with.
-  out.edition = attempt.edition != 0 ? attempt.edition : destination.is_declared() ? 2 : 1;
+  out.edition = edition_of(attempt);
   if (!attempt.relies_on_edition) add_released_settings(*this, attempt, out);
   out.unique_name = attempt.slot;
   if (source.kind == AddressKind::kPostgres && !out.source.plugin_config.contains("snapshot_readers"))
@@ -352,6 +356,8 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
                  .topic = "copy/records",
                  .plugin_path = options.plugin_path,
                  .edition = config::kNewestEdition};
+  if (const auto given = environment.find(kEditionVariable); given != environment.end())
+    std::from_chars(given->second.data(), given->second.data() + given->second.size(), job.request.edition);
   if (job.destination.is_declared()) {
     SLUICE_TRY(job.request.sink, declared_sink_end(job));
   } else {

@@ -32,6 +32,9 @@ struct CopyInput {
   std::filesystem::path directory{};  // of a child; see table_loads.hpp
 };
 
+// Gives a child copy the edition of a move that an earlier release began, so that all its tables get the same types.
+inline constexpr const char* kEditionVariable = "SLUICE_COPY_EDITION";
+
 struct CopyJob {
   CopyOptions options{};
   CopyAddress source{};
@@ -72,6 +75,8 @@ struct CopyJob {
   [[nodiscard]] std::string run_prefix() const;
   // Equal for two commands that copy the same data to the same place.
   [[nodiscard]] std::string key() const;
+  // An unfinished copy resumes with the defaults that it began with.
+  [[nodiscard]] std::int64_t edition_of(const CopyAttempt& attempt) const;
   // The request for a run in a work directory. `attempt.run` becomes the sink's key, under which the destination stores its offsets.
   [[nodiscard]] JobRequest request_for_run(const CopyAttempt& attempt) const;
 };

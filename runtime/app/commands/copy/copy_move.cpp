@@ -203,6 +203,9 @@ Result<bool> CopyMove::create_deferred(const DeferredTables& deferred, const std
 Result<void> CopyMove::copy_deferred(const DeferredTables& deferred, const std::stop_token& stop) {
   SLUICE_TRY(const bool has_rows, create_deferred(deferred, stop));
   SLUICE_CHECK(note("deferred", deferred.by_label("version")));
+  const std::int64_t edition = job_.edition_of(attempt_);
+  // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread is at work
+  if (edition != job_.request.edition) setenv(kEditionVariable, std::to_string(edition).c_str(), /*replace=*/1);
   SLUICE_TRY(deferred_result_, run_child_copy(deferred.copy_arguments(job_, has_rows), work_.path(), stop));
   if (job_.destination.kind == CopyAddress::Kind::kPostgres)
     SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", "move", {{"stage", "analyze"}, {"tables", deferred.tables()}}, stop));

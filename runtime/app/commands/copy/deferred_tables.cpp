@@ -84,6 +84,7 @@ std::vector<std::string> DeferredTables::copy_arguments(const CopyJob& job, bool
   for (const std::string& setting : options.source_settings) {
     if (!setting.starts_with("tables=") && !setting.starts_with("publication=")) add("--source-option", setting);
   }
+  add("--source-option", "full_schema=true");  // an older edition lacks this default
   // An entry for a followed table would match no column.
   add("--source-option", "exclude_columns=" + config_literal(json::serialize(array_field(listing_, "exclude_columns"))));
   return arguments;
