@@ -87,8 +87,6 @@ class FirstCopy(MirrorCase):
         self.assertEqual(job.target("SELECT id FROM items WHERE command NOT LIKE 'COPY%binary)'"), [])
 
     def kill_while_loading(self, job, chance, before_restart=lambda: None):
-        job.sink_options = "batching.max_records = 333"
-        job.start()
         for rows in sorted(chance.sample(range(1, 9000), 4)):
             job.wait(lambda rows=rows: loaded(job) >= rows, "progress")
             time.sleep(chance.uniform(0, 0.1))
@@ -98,6 +96,10 @@ class FirstCopy(MirrorCase):
     def test_kills_before_and_during_the_keys_build(self):
         job = self.first_copy(30000, GATE, snapshot_chunk_rows=1000, snapshot_rows_per_second=5000)
         job.target("SET lock_timeout = '60s'")
+        job.sink_options = "batching.max_records = 333"
+        # The sink keeps the key of a table that someone is reading, so only the catalog is read until then.
+        job.start().wait(lambda: job.target("SELECT 1 FROM pg_class WHERE relname = 'items' AND oid NOT IN (SELECT indrelid FROM pg_index)"),
+                         "the key to be dropped")
         with job.target.session() as reader:
             # The reader keeps the build from starting.
             self.kill_while_loading(job, random.Random(SEED), lambda: reader("BEGIN; LOCK items IN ACCESS SHARE MODE"))
@@ -114,7 +116,8 @@ class FirstCopy(MirrorCase):
     def test_kills_with_changes(self):
         chance = random.Random(SEED)
         job = self.first_copy(15000, snapshot_chunk_rows=1000, snapshot_rows_per_second=5000)
-        self.kill_while_loading(job, chance, lambda: job.source(f"UPDATE items SET v = v || '!' WHERE id % 97 = {chance.randrange(150)}"))
+        job.sink_options = "batching.max_records = 333"
+        self.kill_while_loading(job.start(), chance, lambda: job.source(f"UPDATE items SET v = v || '!' WHERE id % 97 = {chance.randrange(150)}"))
         self.ends_with_key(job)
 
 
