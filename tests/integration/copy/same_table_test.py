@@ -101,6 +101,7 @@ class SameTable(CopyCase):
     def test_an_older_edition_or_a_setting_decides_instead_of_the_name(self):
         line = '{"id":1,"phone":"+49 30"}\n'
         cases = [(3, "", line), (3, 'format = "csv"\ncsv.columns = ["phone"]', "phone\n'+49 30\n"), (4, 'format = "raw"', line),
+                 (4, 'format = "csv"', "id,phone\n1,+49 30\n"),
                  (4, "csv.escape_formulas = true", "id,phone\n1,'+49 30\n"),
                  (4, 'output_format = { type = "csv", columns = ["phone", "id"] }', "'+49 30,1\n")]
         for number, (edition, settings, expected) in enumerate(cases):
