@@ -160,10 +160,11 @@ void FileSink::open() {
   if (config_.export_format != TableFormat::kNone) export_.emplace(config_.export_settings());
   const auto is_named = [&](std::string_view ending) { return config_.path.ends_with(ending); };
   if (!export_ && (is_named(".parquet") || is_named(".gz") || is_named(".zst"))) {
-    context_.log(
-        LogLevel::kWarn,
-        fmt::format("{} gets plain text, despite its name; for Parquet or compressed files, use `sluice copy`, or s3_sink with `directory`",
-                    config_.path));
+    context_.set_condition(
+        {.code = "file.plain_text",
+         .subject = config_.path,
+         .text = config_.path + " gets plain text, despite its name",
+         .hint = "Change `path`. For Parquet or compressed files, use `sluice copy`, or s3_sink with a local directory."});
   }
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
   const auto refuse = [](const char* code, const std::string& path, int error_number) {

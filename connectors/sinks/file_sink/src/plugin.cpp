@@ -15,6 +15,9 @@ constexpr sluice::Code kFileSinkCodes[] = {
      "A new field started a new CSV file, and the earlier rows were renamed. List the fields in `csv.columns` to keep one file."},
     {"file.no_space", sluice::CodeKind::kRetry,
      "The output file system is full. No records are lost; the sink resumes when space is available."},
+    {"file.plain_text", sluice::CodeKind::kInvalidInput,
+     "The name of file_sink's output promises Parquet or compression, but the sink writes plain text. `sluice copy` and s3_sink write "
+     "those formats."},
 };
 
 SLUICE_PLUGIN("file_sink", SLUICE_SDK_VERSION, sluice::file_sink::FileSink);

@@ -55,6 +55,15 @@ TEST_F(FileSinkTest, CsvTakesItsColumnsFromTheRecordsAndKeepsThemAfterARestart) 
   EXPECT_EQ(folder_.read("out.log"), "a,b,c\n,,4\n");
 }
 
+TEST_F(FileSinkTest, ANameThatPromisesAnotherFormatHasAWarning) {
+  for (const std::string name : {"out.parquet", "out.csv.gz", "out.zst"}) {
+    testing::SinkOf<FileSink> named;
+    ASSERT_FALSE(named->open(R"({"path": ")" + folder_.file(name) + R"("})"));
+    ASSERT_EQ(named.host().conditions().size(), 1U);
+    EXPECT_EQ(named.host().conditions().front().code, "file.plain_text");
+  }
+}
+
 TEST_F(FileSinkTest, CsvRowsDoNotFollowTheLinesOfAnotherFormat) {
   start_and_assign();
   write({R"({"a":1})"});
