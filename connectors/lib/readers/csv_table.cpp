@@ -120,6 +120,11 @@ bool CsvTable::is_expected(const Recognised& found) const {
 
 bool CsvTable::adopt_start(const Survey& survey) {
   const Recognised& found = survey.file.recognised();
+  if (expected_ == Expected::kText && survey.rules.may_continue && found.may_become_table) {
+    surveyed_bytes_ = survey.input.size;
+    awaits_rest_ = true;
+    return false;
+  }
   // A step that starts again with other assumptions may not have come that far.
   if (!is_expected(found)) return survey.file.will_restart();
   if (expected_ != Expected::kJson) return true;
@@ -129,7 +134,7 @@ bool CsvTable::adopt_start(const Survey& survey) {
   if (awaits_rest_ || found.list.member.empty() || recoded_) return !awaits_rest_;
   recoded_ = std::make_unique<Options>(options_);
   recoded_->format = FileFormat::kJsonValues;
-  recoded_->array_field = found.list.member;
+  recoded_->detected_list = found.list.member;
   columns_.add_notes({found.list.note}, survey.input.shown);
   return true;
 }
@@ -176,7 +181,7 @@ const Options& CsvTable::options(const Position& start) const {
 
 bool CsvTable::has_seen(std::uint64_t bytes) {
   // A large document is not read again for each piece that it gains.
-  const bool is_costly = awaits_rest_ && surveyed_bytes_ > kCheapSurveyBytes && bytes < 2 * surveyed_bytes_;
+  const bool is_costly = expected_ == Expected::kJson && awaits_rest_ && surveyed_bytes_ > kCheapSurveyBytes && bytes < 2 * surveyed_bytes_;
   if (bytes > surveyed_bytes_) (is_costly ? awaits_pause_ : needs_survey_) = true;
   return !needs_survey_;
 }

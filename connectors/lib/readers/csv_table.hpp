@@ -78,7 +78,7 @@ class CsvTable {
   bool needs_survey_ = false;
   bool is_csv_ = false;  // whatever its name
   bool has_one_column_ = false;
-  bool awaits_rest_ = false;  // of a JSON document
+  bool awaits_rest_ = false;  // of a JSON document, or the first row of a text file
   bool awaits_pause_ = false;
   // For the next survey.
   bool has_paused_ = false;

@@ -44,6 +44,7 @@ class JsonDecoder final : public Decoder {
       : options_(start.options),
         units_(json_code_units(start.head, start.options.lines.encoding)),
         detected_(start.detected),
+        list_(start.options.record_list()),
         position_(start.position),
         offset_(resume_offset(start.position)),
         array_(static_cast<Array>(detail_of(start.position, Kind::kJson) % 3)),
@@ -143,7 +144,7 @@ class JsonDecoder final : public Decoder {
     if (c == '[') {
       array_ = Array::kTopLevel;
       expect_ = Expect::kElement;
-    } else if (c == '{' && !options_.record_list().empty()) {
+    } else if (c == '{' && !list_.empty()) {
       expect_ = Expect::kMembers;
       found_field_ = false;
       depth_ = 1;
@@ -179,7 +180,7 @@ class JsonDecoder final : public Decoder {
   // Passes over the members of a top-level object, up to array_field.
   void read_member(char32_t c) {
     if (!quoted_ && is_json_blank(c)) return;
-    if (!quoted_ && depth_ == 1 && c == '[' && last_ == ':' && key_ == options_.array_field) {
+    if (!quoted_ && depth_ == 1 && c == '[' && last_ == ':' && key_ == list_) {
       array_ = Array::kField;
       expect_ = Expect::kElement;
       depth_ = 0;
@@ -187,11 +188,13 @@ class JsonDecoder final : public Decoder {
       return;
     }
     if (!quoted_ && c == '"') key_.clear();
-    if (quoted_ && c != '"' && key_.size() <= options_.array_field.size()) key_ += static_cast<char>(c);
+    if (quoted_ && c != '"' && key_.size() <= list_.size()) key_ += static_cast<char>(c);
     track(c);
     if (depth_ > 0) return;
-    if (!found_field_) stop(fmt::format("the object at byte {} has no array \"{}\" (array_field)", document_start_, options_.array_field));
+    if (!found_field_) stop(fmt::format("the object at byte {} has no array \"{}\" (array_field)", document_start_, list_));
     expect_ = Expect::kDocument;
+    follows_detected_list_ = options_.array_field.empty();
+    if (follows_detected_list_) list_ = {};
   }
 
   void track(char32_t c) {
@@ -216,12 +219,13 @@ class JsonDecoder final : public Decoder {
 
   bool emit(Consumer& consumer) {
     if (!std::exchange(validated_, true)) validate();
-    if (!consumer.consume({.text = value_, .end_offset = offset_, .json = true})) return false;
+    if (!consumer.consume({.text = value_, .end_offset = offset_, .json = true, .follows_detected_list = follows_detected_list_}))
+      return false;
     position_ = make_position(offset_, Kind::kJson, static_cast<std::uint64_t>(array_));
     after_object_ = array_ == Array::kNone;
     if (!after_object_) expect_ = Expect::kComma;
     value_.clear();
-    complete_ = validated_ = false;
+    complete_ = validated_ = follows_detected_list_ = false;
     return true;
   }
 
@@ -242,6 +246,7 @@ class JsonDecoder final : public Decoder {
   const Options& options_;
   CodeUnits units_;
   bool detected_;
+  std::string_view list_;  // the member that holds the records of the next document
   Position position_;
   std::uint64_t offset_;  // of unit_
   Array array_;
@@ -262,6 +267,7 @@ class JsonDecoder final : public Decoder {
   bool validated_ = false;
   bool found_field_ = false;
   bool is_text_ = false;
+  bool follows_detected_list_ = false;
   JsonDocument document_;
 };
 

@@ -2,6 +2,7 @@
 // The warnings about input that a limit has cut, split or skipped.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include <sluice/context.hpp>
@@ -16,8 +17,8 @@ namespace sluice::readers {
 // The value of Record::split_by for a record that has reached that limit.
 [[nodiscard]] std::string_view size_limit_name(const Options& options);
 
-// The warning PREFIX.record_split about a record that has Record::split_by. `input` is its path or key.
-[[nodiscard]] Condition split_warning(std::string_view prefix, std::string_view input, const Record& record);
+// The warning PREFIX.record_split, if the record shows that one was split. `input` is its path or key.
+[[nodiscard]] std::optional<Condition> split_warning(std::string_view prefix, std::string_view input, const Record& record);
 
 // Shows the warning in the summary of a one-off job. A daemon keeps it until it is acknowledged, because the input is not read again.
 void report_limit(const Context& context, const Condition& warning);

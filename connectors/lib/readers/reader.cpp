@@ -50,7 +50,10 @@ std::unique_ptr<Decoder> make_decoder(Kind kind, const Start& start) {
 // Gives JSON objects a description.
 class DescribingConsumer final : public Consumer {
  public:
-  DescribingConsumer(std::string_view description, Consumer& next) : description_(description), next_(next) {}
+  DescribingConsumer(const CsvTable* table, Consumer& next) : description_(table != nullptr ? table->description() : ""), next_(next) {}
+
+  // Bypasses this consumer if there is no description.
+  [[nodiscard]] Consumer& or_next() { return description_.empty() ? next_ : *this; }
 
   bool consume(const Record& record) override {
     Record described = record;
@@ -220,10 +223,8 @@ Step Reader::drain(Consumer& consumer) {
   choose_and_feed(/*idle=*/false, /*complete=*/false, consumer);
   if (!decoder_) return Step::kMore;
   PlannedConsumer converter(planned_.get(), consumer);
-  const std::string_view description = csv_table_ != nullptr ? csv_table_->description() : "";
-  DescribingConsumer describer(description, consumer);
-  if (!description.empty()) return decoder_->drain(describer);
-  return decoder_->drain(planned_ && !line_based_ ? converter : consumer);
+  DescribingConsumer describer(csv_table_, planned_ && !line_based_ ? converter : consumer);
+  return decoder_->drain(describer.or_next());
 }
 
 Step Reader::flush(const Flush& flush, Consumer& consumer) {
@@ -238,9 +239,8 @@ Step Reader::flush(const Flush& flush, Consumer& consumer) {
   choose_and_feed(/*idle=*/true, flush.end, consumer);
   if (!decoder_) return Step::kMore;
   const Step step = drain(consumer);
-  const std::string_view description = csv_table_ != nullptr ? csv_table_->description() : "";
-  DescribingConsumer describer(description, consumer);
-  return step == Step::kMore ? decoder_->flush(flush, description.empty() ? consumer : describer) : step;
+  DescribingConsumer describer(csv_table_, consumer);
+  return step == Step::kMore ? decoder_->flush(flush, describer.or_next()) : step;
 }
 
 Step Reader::complete_from(std::string_view head, Position& position, Consumer& consumer) {

@@ -50,6 +50,7 @@ struct Options {
   MultilineRule multiline = {};
   CsvOptions csv = {};
   std::string array_field = {};                // the member of each top-level JSON object that holds the records, or "."
+  std::string detected_list = {};              // without `array_field`: that member, in the first document only
   bool detects_tables = false;                 // the setting `detect_tables`
   bool allows_binary = false;                  // binary content is split at LF bytes like text
   std::shared_ptr<const Plan> plan = {};       // decides the format, the layout and the columns of each input
@@ -57,7 +58,10 @@ struct Options {
   std::shared_ptr<const InputList> list = {};  // null if all matching inputs are read
 
   // Empty if the top-level values are the records.
-  [[nodiscard]] std::string_view record_list() const { return array_field == "." ? std::string_view() : array_field; }
+  [[nodiscard]] std::string_view record_list() const {
+    if (array_field.empty()) return detected_list;
+    return array_field == "." ? std::string_view() : array_field;
+  }
   [[nodiscard]] bool detects() const { return format == FileFormat::kDetected || format == FileFormat::kAuto; }
   // Throws ConfigError, with pointers to the keys that both connectors use.
   void check() const;
@@ -112,7 +116,8 @@ struct Record {
   bool partial = false;           // its end has not been seen
   bool continued = false;         // the rest of a record that was delivered as partial
   bool json = false;
-  bool is_json_line = false;  // a line that a survey has validated
+  bool follows_detected_list = false;  // an earlier document of the input was delivered as the objects of its list
+  bool is_json_line = false;           // a line that a survey has validated
   std::string_view csv_error = {};
   std::string_view bad_row = {};       // the value of kBadRowHeader
   std::string_view json_nulls = {};    // the value of kJsonNullsHeader

@@ -7,6 +7,7 @@
 #include <sluice/csv_writer.hpp>
 
 #include "connectors/lib/readers/plan/plan.hpp"
+#include "connectors/lib/readers/plan/spellings.hpp"
 #include "connectors/lib/readers/survey/csv_layout.hpp"
 
 namespace sluice::readers {
@@ -144,6 +145,13 @@ bool is_tabular(const CsvSample& sample) {
   if (misfits_of(sample) > 0) return false;
   if (first.values == first.filled || sample.layout.delimiter == '\t') return true;
   return !first.cells[1].starts_with(' ') && (first.values == 0 || sample.width > 2 || first.text.find(' ') == std::string::npos);
+}
+
+bool is_lone_header(const CsvSample& sample) {
+  if (sample.rows.size() != 1 || sample.width == 1) return false;
+  const SampleRow& row = sample.rows.front();
+  const auto is_name = [](const std::string& cell) { return !cell.starts_with(' ') && (cell.empty() || !is_ascii_digit(cell.front())); };
+  return row.values == 0 && std::ranges::all_of(row.cells, is_name);
 }
 
 std::string delimiter_name(char delimiter) {

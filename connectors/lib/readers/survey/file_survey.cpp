@@ -285,6 +285,7 @@ class FilePass final : private Consumer {
     const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
     const LayoutQuestion question{head, lines.has_ended(), options_.csv, extension_, rules_.expected, assumed_.style, is_certain};
     const CsvSample sample = choose_dialect(question);
+    recognised_.may_become_table = lines.has_ended() && (head.empty() || is_lone_header(sample));
     const bool is_described = options_.csv.delimiter != "auto" || options_.csv.header_line > 0 || !options_.csv.columns.empty();
     const bool has_expected_column = !sample.rows.empty() && std::ranges::count(rules_.expected, sample.rows.front().text) > 0;
     file_.is_tabular = is_certain || is_described || has_expected_column || is_tabular(sample);

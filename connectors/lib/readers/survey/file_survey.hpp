@@ -61,6 +61,7 @@ struct Assumptions {
 struct Recognised {
   Kind kind = Kind::kUnknown;
   bool is_evident_table = false;  // whatever its name: it has rows of cells, and a clear header or `csv.columns`
+  bool may_become_table = false;  // it has no complete line yet, or only one that could be a header
   RecordList list = {};
 };
 

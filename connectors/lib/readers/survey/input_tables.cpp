@@ -12,6 +12,7 @@
 #include <system_error>
 
 #include "connectors/lib/readers/decoder.hpp"
+#include "connectors/lib/readers/detection.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
 
 namespace sluice::readers {
@@ -48,7 +49,7 @@ std::string without_extensions(std::string name) {
   for (std::size_t dot = name.rfind('.'); dot != std::string::npos && dot > 0; dot = name.rfind('.')) {
     const std::string extension = folded_name(name.substr(dot));
     const bool is_known = std::ranges::count(kDataExtensions, extension) > 0 || extension == ".gz" || extension == ".zst" ||
-                          extension == ".zip" || extension == ".xlsx" || extension == ".xlsm" || extension == ".txt" || extension == ".dat";
+                          extension == ".zip" || is_workbook_extension(extension) || extension == ".txt" || extension == ".dat";
     if (!is_known) break;
     name.resize(dot);
   }

@@ -19,6 +19,7 @@ namespace {
 constexpr std::size_t kEnvelopeMembersMax = 64;
 constexpr std::size_t kMemberNameBytesMax = 256;
 constexpr auto kUsualListNames = std::to_array<std::string_view>({"data", "results", "items", "records", "rows", "value", "features"});
+constexpr auto kLogFieldNames = std::to_array<std::string_view>({"level", "levelname", "loglevel", "log.level", "severity", "@timestamp"});
 
 struct TopMember {
   std::string name;        // as it is written
@@ -95,6 +96,10 @@ bool has_usual_name(const TopMember& member) {
   return std::ranges::count(kUsualListNames, folded_name(member.name)) > 0;
 }
 
+bool is_log_field(const TopMember& member) {
+  return std::ranges::count(kLogFieldNames, folded_name(member.name)) > 0;
+}
+
 // An order with its items is a row. A response may carry the ID of its request.
 bool identifies_a_row(const TopMember& member) {
   const std::string name = folded_name(member.name);
@@ -114,7 +119,7 @@ RecordList find_record_list(const SurveyInput& input, bool is_indented) {
   });
   if (std::ranges::any_of(lists, [](const TopMember& list) { return list.start == "[{" && has_usual_name(list); }))
     std::erase_if(lists, [](const TopMember& list) { return list.start != "[{" || !has_usual_name(list); });
-  if (lists.empty()) return {};
+  if (lists.empty() || (document.is_one_whole_line() && std::ranges::any_of(members, is_log_field))) return {};
   const std::string& name = lists.front().name;
   if (std::ranges::any_of(members, identifies_a_row))
     return {.note = fmt::format("The document has an ID, so it is one row. array_field={} loads that list instead.", name)};

@@ -26,7 +26,8 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.polling", sluice::CodeKind::kRetry,
      "inotify is unavailable, so files are scanned once per second. For lower latency, raise the fs.inotify limits."},
     {"file.record_split", sluice::CodeKind::kInvalidInput,
-     "A multiline record or container message exceeded `max_line_bytes` or `multiline.max_lines`, and became several records."},
+     "A multiline record or container message exceeded `max_line_bytes` or `multiline.max_lines`, and became several records. "
+     "Or the first line of a JSON log was read as a document with a list of rows."},
     {"file.sink_output", sluice::CodeKind::kInvalidInput,
      "A matching file is written by a file_sink. Exclude it if that sink reads this source's topic, or the records loop."},
     {"file.too_many_files", sluice::CodeKind::kRetry,

@@ -230,6 +230,36 @@ TEST_F(FileSourceDetectsTables, ATextFileWithAHeaderIsATableAlsoAfterARestart) {
   EXPECT_EQ(drain(), Lines{R"({"id":3,"name":"Cy"})"});
 }
 
+TEST_F(FileSourceDetectsTables, ATextFileThatHasOnlyItsHeaderWaitsForARow) {
+  start_detecting();
+  for (const char* part : {"id\tna", "me\n", "1\tA"}) {
+    folder_.append("a.txt", part);
+    EXPECT_EQ(read_later(), Lines{});
+    EXPECT_EQ(read_later(), Lines{});
+  }
+  restart();
+  EXPECT_EQ(read_later(), Lines{});
+  folder_.append("a.txt", "da\n");
+  EXPECT_EQ(read_later(), Lines{R"({"id":1,"name":"Ada"})"});
+  EXPECT_EQ(problems(), "");
+}
+
+TEST_F(FileSourceDetectsTables, TheFirstLineOfALogWaitsOnlyIfItResemblesAHeader) {
+  start_detecting();
+  for (const std::string line : {"started", "Started, at last", "2026-03-01 10:00:00,123 INFO up"}) {
+    folder_.write(std::to_string(line.size()) + ".txt", line + "\n");
+    EXPECT_EQ(read_later(), Lines{line});
+  }
+  folder_.write("a.txt", "INFO|main|starting\n");
+  folder_.write("b.txt", "INFO|main|idle\n");
+  EXPECT_EQ(read_later(), Lines{});
+  folder_.append("a.txt", "INFO|main|ready\n");
+  EXPECT_EQ(read_later(), (Lines{"INFO|main|starting", "INFO|main|ready"}));
+  host().advance(std::chrono::minutes(6));
+  EXPECT_EQ(read_later(), Lines{"INFO|main|idle"});
+  EXPECT_EQ(problems(), "");
+}
+
 TEST_F(FileSourceDetectsTables, ALogStaysLines) {
   start_detecting();
   for (const auto& [name, lines] : std::map<std::string, Lines>{{"a.txt", {"2026-03-01,INFO,1", "2026-03-02,WARN,2", "2026-03-02,WARN,3"}},
@@ -261,7 +291,7 @@ TEST_F(FileSourceDetectsTables, TheListOfAGrowingDocumentGivesTheRows) {
 }
 
 TEST_F(FileSourceDetectsTables, ALineWithAListIsADocumentUnlessAnotherLineFollowsSoon) {
-  const std::string line = R"({"level":"info","items":[{"n":1}]})";
+  const std::string line = R"({"kind":"sale","items":[{"n":1}]})";
   folder_.write("log.json", line + "\n");
   folder_.write("page.json", line + "\n");
   start_detecting();
@@ -270,8 +300,35 @@ TEST_F(FileSourceDetectsTables, ALineWithAListIsADocumentUnlessAnotherLineFollow
   Lines lines = read_later();
   std::ranges::sort(lines);
   EXPECT_EQ(lines, (Lines{line, R"({"n":1})", "{}"}));
+  EXPECT_EQ(problems(), "");
+  restart();
   folder_.append("page.json", line + "\n");
   EXPECT_EQ(read_later(), Lines{line});
+  expect_problem("page.json has gained a second JSON document");
+}
+
+TEST_F(FileSourceDetectsTables, ALineThatFollowsAPartlyDeliveredListIsWhole) {
+  const std::string line = R"({"kind":"sale","items":[{"n":1},{"n":2}]})";
+  folder_.write("a.json", line + "\n");
+  start_detecting();
+  EXPECT_EQ(drain(), Lines{});
+  host().advance(std::chrono::seconds(2));
+  Lines lines;
+  for (int i = 0; i < 5 && lines.empty(); ++i) lines = payloads(take_and_ack(1));
+  EXPECT_EQ(lines, Lines{R"({"n":1})"});
+  folder_.append("a.json", line + "\n");
+  EXPECT_EQ(read_later(), (Lines{R"({"n":2})", line}));
+  expect_problem("file.record_split");
+}
+
+TEST_F(FileSourceDetectsTables, ALineWithALogLevelIsWholeAtOnce) {
+  const std::string line = R"({"level":"info","items":[{"n":1}]})";
+  start_detecting();
+  for (int i = 0; i < 2; ++i) {
+    folder_.append("a.json", line + "\n");
+    EXPECT_EQ(read_later(), Lines{line});
+  }
+  EXPECT_EQ(problems(), "");
 }
 
 TEST_F(FileSourceDetectsTables, EachVersionOfARewrittenDocumentArrives) {

@@ -21,7 +21,7 @@ class ObjectRecords final : public readers::Consumer {
       : object_(object), line_format_(line_format), writer_(writer), context_(context) {}
 
   bool consume(const readers::Record& record) override {
-    if (!record.split_by.empty()) readers::report_limit(context_, readers::split_warning("s3", object_.key, record));
+    if (const auto warning = readers::split_warning("s3", object_.key, record)) readers::report_limit(context_, *warning);
     const std::string end_offset = std::to_string(record.end_offset);
     const Header last = !record.bad_row.empty()    ? Header(readers::kBadRowHeader, record.bad_row)
                         : record.csv_error.empty() ? Header(cdc::kTableSchemaHeader, record.table_schema)

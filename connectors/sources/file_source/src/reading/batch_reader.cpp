@@ -186,7 +186,7 @@ bool BatchReader::consume(const readers::Record& record) {
 }
 
 void BatchReader::note_limits(const readers::Record& record) {
-  if (!record.split_by.empty()) split_record_ = readers::split_warning("file", file_->path(), record);
+  if (std::optional<Condition> warning = readers::split_warning("file", file_->path(), record)) split_record_ = std::move(warning);
   if (record.partial || record.continued) awaits_split_rest_ = record.partial && !record.split_by.empty();
   if (record.uncut_bytes == 0) return;
   long_line_ = {"file.line_cut", "", Severity::kWarning,
