@@ -120,9 +120,9 @@ bool CsvTable::is_expected(const Recognised& found) const {
 
 bool CsvTable::adopt_start(const Survey& survey) {
   const Recognised& found = survey.file.recognised();
-  if (expected_ == Expected::kText && survey.rules.may_continue && found.may_become_table) {
+  if (expected_ == Expected::kText && survey.rules.may_continue && !survey.follows_pause && found.may_become_table) {
     surveyed_bytes_ = survey.input.size;
-    awaits_rest_ = true;
+    awaits_rest_ = awaits_pause_ = true;
     return false;
   }
   // A step that starts again with other assumptions may not have come that far.

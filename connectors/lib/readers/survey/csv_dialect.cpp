@@ -2,12 +2,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <tuple>
 
 #include <sluice/csv_writer.hpp>
 
+#include "connectors/lib/readers/csv_types.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
-#include "connectors/lib/readers/plan/spellings.hpp"
 #include "connectors/lib/readers/survey/csv_layout.hpp"
 
 namespace sluice::readers {
@@ -150,8 +151,13 @@ bool is_tabular(const CsvSample& sample) {
 bool is_lone_header(const CsvSample& sample) {
   if (sample.rows.size() != 1 || sample.width == 1) return false;
   const SampleRow& row = sample.rows.front();
-  const auto is_name = [](const std::string& cell) { return !cell.starts_with(' ') && (cell.empty() || !is_ascii_digit(cell.front())); };
-  return row.values == 0 && std::ranges::all_of(row.cells, is_name);
+  const auto is_usual_name = [](const std::string& cell) {
+    constexpr auto kNames =
+        std::to_array<std::string_view>({"id", "name", "date", "time", "timestamp", "value", "amount", "count", "price"});
+    const std::string name = folded_name(cell);
+    return name.ends_with("_id") || std::ranges::count(kNames, name) > 0;
+  };
+  return row.values == 0 && std::ranges::any_of(row.cells, is_usual_name);
 }
 
 std::string delimiter_name(char delimiter) {

@@ -31,7 +31,7 @@ struct ChosenLayout {
 [[nodiscard]] CsvSample choose_dialect(const LayoutQuestion& question);
 // Tells a table from other text, for a file whose name does not.
 [[nodiscard]] bool is_tabular(const CsvSample& sample);
-// Whether the sample is one row of names. A sentence has a space after each comma.
+// Whether the sample is one row with a usual name of a column. Other words may be the first line of a log.
 [[nodiscard]] bool is_lone_header(const CsvSample& sample);
 // The titles, the header and the names.
 [[nodiscard]] ChosenLayout choose_header(const LayoutQuestion& question, const CsvSample& sample);

@@ -19,11 +19,15 @@ namespace {
 constexpr std::size_t kEnvelopeMembersMax = 64;
 constexpr std::size_t kMemberNameBytesMax = 256;
 constexpr auto kUsualListNames = std::to_array<std::string_view>({"data", "results", "items", "records", "rows", "value", "features"});
-constexpr auto kLogFieldNames = std::to_array<std::string_view>({"level", "levelname", "loglevel", "log.level", "severity", "@timestamp"});
+constexpr auto kLogFieldNames = std::to_array<std::string_view>({"level", "levelname", "loglevel", "log.level", "severity"});
+constexpr auto kLogLevels =
+    std::to_array<std::string_view>({"trace", "debug", "info", "notice", "warn", "warning", "error", "critical", "fatal"});
+constexpr std::size_t kLevelBytesMax = 16;
 
 struct TopMember {
   std::string name;        // as it is written
   std::string start = {};  // the first two characters of its value
+  std::string text = {};   // the start of its value, if that is a string
 };
 
 // Lists the members of a document that is one object. The reader validates it later.
@@ -58,7 +62,11 @@ class TopMembers {
   bool add_quoted(char32_t c) {
     is_quoted_ = is_escaped_ || c != '"';
     is_escaped_ = !is_escaped_ && c == '\\';
-    if (!is_quoted_ || is_in_value_ || depth_ != 1) return true;
+    if (!is_quoted_ || depth_ != 1) return true;
+    if (is_in_value_) {
+      if (members_.back().text.size() < kLevelBytesMax) members_.back().text += static_cast<char>(c);
+      return true;
+    }
     members_.back().name += static_cast<char>(c);
     return members_.back().name.size() <= kMemberNameBytesMax;
   }
@@ -96,8 +104,8 @@ bool has_usual_name(const TopMember& member) {
   return std::ranges::count(kUsualListNames, folded_name(member.name)) > 0;
 }
 
-bool is_log_field(const TopMember& member) {
-  return std::ranges::count(kLogFieldNames, folded_name(member.name)) > 0;
+bool is_log_level(const TopMember& member) {
+  return std::ranges::count(kLogFieldNames, folded_name(member.name)) > 0 && std::ranges::count(kLogLevels, folded_name(member.text)) > 0;
 }
 
 // An order with its items is a row. A response may carry the ID of its request.
@@ -119,10 +127,12 @@ RecordList find_record_list(const SurveyInput& input, bool is_indented) {
   });
   if (std::ranges::any_of(lists, [](const TopMember& list) { return list.start == "[{" && has_usual_name(list); }))
     std::erase_if(lists, [](const TopMember& list) { return list.start != "[{" || !has_usual_name(list); });
-  if (lists.empty() || (document.is_one_whole_line() && std::ranges::any_of(members, is_log_field))) return {};
+  if (lists.empty()) return {};
   const std::string& name = lists.front().name;
   if (std::ranges::any_of(members, identifies_a_row))
     return {.note = fmt::format("The document has an ID, so it is one row. array_field={} loads that list instead.", name)};
+  if (document.is_one_whole_line() && std::ranges::any_of(members, is_log_level))
+    return {.note = fmt::format("The line has a log level, so it is one row. array_field={} loads that list instead.", name)};
   if (lists.size() > 1) {
     std::vector<Choice> choices(lists.size());
     std::ranges::transform(lists, choices.begin(), [](const TopMember& list) {

@@ -246,17 +246,17 @@ TEST_F(FileSourceDetectsTables, ATextFileThatHasOnlyItsHeaderWaitsForARow) {
 
 TEST_F(FileSourceDetectsTables, TheFirstLineOfALogWaitsOnlyIfItResemblesAHeader) {
   start_detecting();
-  for (const std::string line : {"started", "Started, at last", "2026-03-01 10:00:00,123 INFO up"}) {
+  for (const std::string line : {"started", "Started, at last", "2026-03-01 10:00:00,123 INFO up", "OK,ready", "INFO|main|starting"}) {
     folder_.write(std::to_string(line.size()) + ".txt", line + "\n");
     EXPECT_EQ(read_later(), Lines{line});
   }
-  folder_.write("a.txt", "INFO|main|starting\n");
-  folder_.write("b.txt", "INFO|main|idle\n");
+  folder_.write("a.txt", "set|name\n");
+  folder_.write("b.txt", "get|name\n");
   EXPECT_EQ(read_later(), Lines{});
-  folder_.append("a.txt", "INFO|main|ready\n");
-  EXPECT_EQ(read_later(), (Lines{"INFO|main|starting", "INFO|main|ready"}));
+  folder_.append("a.txt", "set|city\n");
+  EXPECT_EQ(read_later(), (Lines{"set|name", "set|city"}));
   host().advance(std::chrono::minutes(6));
-  EXPECT_EQ(read_later(), Lines{"INFO|main|idle"});
+  EXPECT_EQ(read_later(), Lines{"get|name"});
   EXPECT_EQ(problems(), "");
 }
 
@@ -328,6 +328,9 @@ TEST_F(FileSourceDetectsTables, ALineWithALogLevelIsWholeAtOnce) {
     folder_.append("a.json", line + "\n");
     EXPECT_EQ(read_later(), Lines{line});
   }
+  folder_.write("b.json", R"({"level":"country","results":[{"n":1}]})" + std::string("\n"));
+  EXPECT_EQ(read_later(), Lines{});
+  EXPECT_EQ(read_later(), Lines{R"({"n":1})"});
   EXPECT_EQ(problems(), "");
 }
 
