@@ -45,7 +45,7 @@ class CsvTable {
   [[nodiscard]] bool covers(std::uint64_t end_offset);
   // Whether nothing of a text or JSON file may be read yet.
   [[nodiscard]] bool is_undecided() const { return expected_ != Expected::kCsv && (needs_survey_ || awaits_rest_); }
-  // Whether an undecided input is a text file without a row. Only its final pause, such as the end of a job, makes it a log.
+  // Whether an undecided input is a text file without a row. After a pause it would be read as a log.
   [[nodiscard]] bool awaits_row() const { return expected_ == Expected::kText && is_undecided(); }
   // While it is undecided: returns false, and needs a survey again, unless the last one has seen that many bytes.
   [[nodiscard]] bool has_seen(std::uint64_t bytes);

@@ -84,7 +84,7 @@ Flush TrackedFile::due_flush(const Now& now) const {
   const std::uint64_t pause_ns =
       csv_table_.is_undecided() ? kDocumentPauseNs + (status_.size * kDocumentPauseNsPerByte) : options_.multiline_timeout_ns;
   return {.partial_line = abandoned || (options_.partial_line_wait_ns && unmodified_ns(now) >= *options_.partial_line_wait_ns),
-          .multiline = abandoned || (quiet_ns >= pause_ns && !csv_table_.awaits_row()),
+          .multiline = abandoned || (quiet_ns >= pause_ns && (options_.is_one_off || !csv_table_.awaits_row())),
           .file_size = status_.size};
 }
 
