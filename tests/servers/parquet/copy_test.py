@@ -89,10 +89,12 @@ class Copy(copy_case.CopyCase):
         wait_for(lambda: list(self.root.glob("lake/_sluice/**/c/*.staged")), "the third table")
         process.kill()
         process.wait()
-        for table, text in (("a", "is missing"), ("b", "at most 4602 of the 5101")):
+        for table, text in (("a", "is missing"), ("b", "at most {} of the 5101")):
             file = min(self.root.glob(f"lake/_sluice/**/{table}/*.staged"))
+            # The sink ends a file early when it restarts for a new topic. The empty table's file counts as one row.
+            remaining = 5102 - duckdb.read_parquet(str(file)).shape[0]
             moved = file.rename(self.root / "moved")
-            self.assertIn(text, self.refusal(*command))
+            self.assertIn(text.format(remaining), self.refusal(*command))
             moved.rename(file)
         result = self.copy(*command)
         self.assertEqual((result["rows"], result["resumed"], result["warnings"]), (5101, True, []))
