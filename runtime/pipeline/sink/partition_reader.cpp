@@ -24,6 +24,14 @@ bool PartitionReader::wants_records(Instant now, std::uint64_t bytes_max) const 
   return reads_blocks_ || lane_.fresh_records() < lane_.options().batching.records_max;
 }
 
+bool PartitionReader::log_has_more() const {
+  if (redrive_end_) return !at_end();
+  const auto topic = session_.store().topics.describe_topic(assignment_.topic);
+  return topic && std::ranges::any_of(topic->partitions, [&](const client::PartitionInfo& partition) {
+           return partition.ref == assignment_.ref && partition.stable_offset() > lane_.read_next();
+         });
+}
+
 bool PartitionReader::expand_for_transforms(std::uint64_t bytes_max) {
   client::LogBlock part = blocks_.front();
   part.rows = std::min(part.rows, kReadRecordsMin);

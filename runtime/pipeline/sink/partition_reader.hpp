@@ -45,6 +45,8 @@ class PartitionReader {
   [[nodiscard]] bool reading() const { return reading_; }
   [[nodiscard]] bool is_redrive() const { return redrive_end_.has_value(); }
   [[nodiscard]] bool at_end() const { return lane_.read_next() >= redrive_end_.value_or(high_watermark_); }
+  // Asks the log, because at_end() knows only the high watermark of the last read. False if the log does not respond.
+  [[nodiscard]] bool log_has_more() const;
   [[nodiscard]] Offset high_watermark() const { return high_watermark_; }
   // The timestamp of the first record of the oldest read that is not fully committed.
   [[nodiscard]] std::optional<TimestampUs> oldest_at() const {

@@ -252,9 +252,12 @@ bool SinkWriter::flush_due(Instant now) const {
     idle = idle && (partition->caught_up() || partition->lane.holdup());
     blocked = blocked || partition->lane.holdup();
   }
+  if (!idle) return false;
+  if (blocked || is_unproven_) return true;
+  if (!flush_timer_.holds_when_idle()) return now >= flush_timer_.idle_flush_at();
   const std::atomic<bool>* const input_has_ended = session_.context().input_has_ended;
-  if (idle && flush_timer_.holds_when_idle() && input_has_ended != nullptr && *input_has_ended) return true;
-  return idle && (blocked || is_unproven_ || (!flush_timer_.holds_when_idle() && now >= flush_timer_.idle_flush_at()));
+  return input_has_ended != nullptr && *input_has_ended &&
+         std::ranges::none_of(partitions_, [](const auto& partition) { return partition->reader.log_has_more(); });
 }
 
 std::optional<plugin::Outcome> SinkWriter::flush_instance() {

@@ -60,6 +60,7 @@ void PipelineTest::start(std::vector<config::ConnectorConfig> connectors) {
   options.list_splits_every = list_splits_every_;
   options.forget_splits_after = forget_splits_after_;
   options.is_one_off = is_one_off_;
+  options.input_has_ended = &input_has_ended_;
   supervisor_ = std::make_unique<Supervisor>(std::move(options));
   supervisor_->reconcile(to_desired_state({std::move(connectors), {}, {}}));
 }

@@ -75,6 +75,7 @@ class PipelineTest : public testing::Test {
   std::chrono::milliseconds list_splits_every_{20};
   std::chrono::milliseconds forget_splits_after_{kForgetSplitsAfter};
   bool is_one_off_ = false;
+  std::atomic<bool> input_has_ended_ = false;
   std::unique_ptr<node::Node> node_;
   std::unique_ptr<client::Client> client_;
   std::shared_ptr<const store::Store> store_;

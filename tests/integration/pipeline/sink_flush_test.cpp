@@ -38,6 +38,26 @@ TEST_F(SinkFlush, RecordsAreCommittedWhenTheIntervalEnds) {
   EXPECT_TRUE(eventually([&] { return partition().committed_next == Offset(5); }));
 }
 
+TEST_F(SinkFlush, AfterTheInputHasEndedOneFlushCoversTheWholeLog) {
+  constexpr std::uint64_t kRecords = 201;
+  // The read in flight returns the first new record, with a high watermark that lacks the second.
+  backend_.on_write = [this, next = std::uint64_t{1}](const sluice_batch& batch) mutable {
+    if (batch.records[batch.record_count - 1].offset + 1 == next && next < kRecords) {
+      for (int i = 0; i < 2; ++i, ++next) produce(next, next + 1);
+    }
+    WriteAnswer buffered;
+    buffered.durable = false;
+    return buffered;
+  };
+  config::ConnectorConfig config = sink();
+  config.batching.flush_interval = 1h;
+  input_has_ended_ = true;
+  produce(0, 1);
+  start({config});
+  ASSERT_TRUE(eventually([&] { return partition().committed_next == Offset(kRecords); }));
+  EXPECT_EQ(backend_.flushes, 1);
+}
+
 TEST_F(SinkFlush, AFencedSinkDoesNotWaitForItsCommit) {
   shutdown_deadline_ = 60s;
   start({sink()});
