@@ -22,7 +22,8 @@ struct CodeUnits {
 // JSON starts with an ASCII character, so the NUL bytes show the encoding if there is no byte order mark.
 CodeUnits json_code_units(std::string_view head, const std::string& encoding) {
   const auto zero = [&](std::size_t at) { return at < head.size() && head[at] == '\0'; };
-  if (head.starts_with("\xEF\xBB\xBF") || head.starts_with("\0\0\0\0"sv)) return {"auto"};
+  if (head.starts_with("\xEF\xBB\xBF")) return {"auto"};
+  if (head.starts_with("\0\0\0\0"sv)) return {encoding};  // a hole
   if (zero(0) && zero(1)) return {"UTF-32BE", 4, true};
   if (zero(2) && zero(3)) return {"UTF-32LE", 4};
   if (zero(0) || head.starts_with("\xFE\xFF")) return {"UTF-16BE", 2, true};

@@ -155,7 +155,7 @@ void Reader::choose(bool idle, bool complete) {
   line_based_ = kind != Kind::kJson && kind != Kind::kAvro;
   const bool detected = options_.detects();
   // A resumed reader sees the NUL bytes too, and must find the same encoding and line end.
-  const std::string after_hole = hole_ > 0 && line_based_ ? std::string(4, '\0') + head_ : std::string();
+  const std::string after_hole = hole_ > 0 && kind != Kind::kAvro ? std::string(4, '\0') + head_ : std::string();
   const std::string_view head = after_hole.empty() ? head_ : after_hole;
   const Start start{.options = options_,
                     .head = head,

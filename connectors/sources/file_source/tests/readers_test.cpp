@@ -67,6 +67,12 @@ TEST(Readers, JsonValuesReadsWhatIsOnOneLine) {
   expect_read("[\"caf\xE9\"]", {.format = FileFormat::kJsonValues, .lines = {.encoding = "windows-1252"}}, {"\"caf\u00E9\""});
 }
 
+TEST(Readers, JsonAfterAHoleKeepsItsEncodingAtARestart) {
+  const std::string hole(19, '\0');
+  expect_read(hole + "[1,\"caf\xE9\"]", {.format = FileFormat::kJsonValues, .lines = {.encoding = "windows-1252"}}, {"1", "\"caf\u00E9\""});
+  expect_read(hole + as_utf16("[1,2]", false), {.format = FileFormat::kJsonValues}, {}, "neither an array nor an object starts at byte 19");
+}
+
 TEST(Readers, ArrayFieldHoldsTheRecords) {
   const readers::Options options{.format = FileFormat::kJsonValues, .array_field = "Records"};
   expect_read(R"({"x":{"Records":[0]},"y":"Records","Records": [{"a":1},{"a":2}],"z":[9]} {"Records":[]}{"Records":[3]})", options,
