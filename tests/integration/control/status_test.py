@@ -92,7 +92,7 @@ class Status(unittest.TestCase):
     def test_a_connector_that_is_still_retrying_is_named_with_its_error(self):
         sink = connector("out", "http_sink", "s/t", 'stall_after = "10m"', f'url = "http://127.0.0.1:{reserve_port()}"')
         daemon = self.enterContext(Daemon(BUILD, {"out": sink})).start()
-        daemon.post("topics", name="s/t")
+        wait_for(lambda: "s/t" in daemon.cli("topic", "list"), "the topic, which the sink creates")
         daemon.command("produce", "s/t", stdin="{}")
         wait_for(lambda: re.search(r"out \(waiting\): .*\[http\.", daemon.cli("status")), "the sink's error")
 
