@@ -57,11 +57,19 @@ bool append_key_double(double number, std::string& out) {
   return std::fpclassify(number) != FP_SUBNORMAL;
 }
 
-void append_key_decimal(const bson_decimal128_t& number, std::string& out) {
+std::string decimal_text(const bson_decimal128_t& number) {
   std::array<char, BSON_DECIMAL128_STRING> text{};
   bson_decimal128_to_string(&number, text.data());
-  const std::optional<std::int64_t> whole = values::parse_integer(text.data());
-  out += whole ? std::to_string(*whole) : fmt::format(R"({{"$numberDecimal":"{}"}})", text.data());
+  return text.data();
+}
+
+// BSON can hold a significand of 35 digits, which the driver prints but does not parse to the same text.
+bool append_key_decimal(const bson_decimal128_t& number, std::string& out) {
+  const std::string text = decimal_text(number);
+  const std::optional<std::int64_t> whole = values::parse_integer(text);
+  out += whole ? std::to_string(*whole) : fmt::format(R"({{"$numberDecimal":"{}"}})", text);
+  bson_decimal128_t parsed{};
+  return whole || (bson_decimal128_from_string(text.c_str(), &parsed) && decimal_text(parsed) == text);
 }
 
 bool append_key_binary(const bson_value_t& value, std::string& out) {
@@ -116,8 +124,7 @@ bool append_key_json(const bson_value_t& value, int depth, std::string& out) {
       out += std::to_string(value.value_type == BSON_TYPE_INT32 ? v.v_int32 : v.v_int64);
       return true;
     case BSON_TYPE_DECIMAL128:
-      append_key_decimal(v.v_decimal128, out);
-      return true;
+      return append_key_decimal(v.v_decimal128, out);
     case BSON_TYPE_OID:
       values::append_hex(as_text(v.v_oid.bytes, sizeof v.v_oid.bytes), out += R"({"$oid":")");
       out += R"("})";
