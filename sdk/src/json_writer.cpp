@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/json_writer.hpp>
+
+#include <array>
+#include <charconv>
+#include <cmath>
+#include <stdexcept>
+#include <utility>
+
+#include <sluice/outcome.hpp>
+#include <sluice/record.hpp>
+#include <sluice/record_json.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice {
+namespace {
+
+void require_utf8_for_json(std::string_view text) {
+  if (!is_utf8(text)) throw RecordError("record.not_utf8", "the text is not UTF-8, so JSON cannot hold it");
+}
+
+bool holds_json_container(std::string_view text) {
+  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
+  const std::size_t first = text.find_first_not_of(" \t\r\n");
+  return first != std::string_view::npos && (text[first] == '{' || text[first] == '[') && is_valid_json(text, kJsonNestingMax);
+}
+
+}  // namespace
+
+void JsonWriter::start_value() {
+  if (open_.empty()) return;
+  if (open_.back() == '{') {
+    if (!std::exchange(has_key_, false)) throw std::logic_error("JsonWriter: a value in an object needs a key");
+  } else if (!std::exchange(is_first_, false)) {
+    out_ += ',';
+  }
+}
+
+JsonWriter& JsonWriter::begin(char opening) {
+  start_value();
+  out_ += opening;
+  open_ += opening;
+  is_first_ = true;
+  return *this;
+}
+
+JsonWriter& JsonWriter::end(char opening, char closing) {
+  if (!open_.ends_with(opening)) throw std::logic_error("JsonWriter: the end does not match the last begin");
+  if (has_key_) throw std::logic_error("JsonWriter: the last key has no value");
+  open_.pop_back();
+  out_ += closing;
+  is_first_ = false;
+  return *this;
+}
+
+JsonWriter& JsonWriter::begin_object() {
+  return begin('{');
+}
+JsonWriter& JsonWriter::end_object() {
+  return end('{', '}');
+}
+JsonWriter& JsonWriter::begin_array() {
+  return begin('[');
+}
+JsonWriter& JsonWriter::end_array() {
+  return end('[', ']');
+}
+
+JsonWriter& JsonWriter::key(std::string_view utf8) {
+  if (!open_.ends_with('{')) throw std::logic_error("JsonWriter: a key needs an open object");
+  if (has_key_) throw std::logic_error("JsonWriter: the last key has no value");
+  require_utf8_for_json(utf8);
+  if (!std::exchange(is_first_, false)) out_ += ',';
+  append_json_string(utf8, out_);
+  out_ += ':';
+  has_key_ = true;
+  return *this;
+}
+
+JsonWriter& JsonWriter::string(std::string_view utf8) {
+  require_utf8_for_json(utf8);
+  start_value();
+  append_json_string(utf8, out_);
+  return *this;
+}
+
+JsonWriter& JsonWriter::number(double value) {
+  if (!std::isfinite(value)) throw RecordError("record.unencodable", "JSON cannot hold the number " + std::to_string(value));
+  std::array<char, 32> digits{};
+  return raw({digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr});
+}
+
+JsonWriter& JsonWriter::value(JsonValue value) {
+  start_value();
+  value.append_json(out_);
+  return *this;
+}
+
+JsonWriter& JsonWriter::payload(const Record& record) {
+  if (record.is_tombstone()) throw RecordError("record.tombstone", "the record has no payload");
+  const std::string_view bytes = record.payload_or_empty();
+  if (record.format() != Format::kJson && !holds_json_container(bytes)) return string(bytes);
+  JsonDocument document;
+  return value(document.parse(bytes));
+}
+
+JsonWriter& JsonWriter::raw(std::string_view json) {
+  start_value();
+  out_ += json;
+  return *this;
+}
+
+}  // namespace sluice
