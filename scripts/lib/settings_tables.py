@@ -69,6 +69,7 @@ ADVANCED_IN = {
     "clickhouse_sink": ["compression", "payload_column", "settings", "token"],
     "delta_sink": ["tls.ca_file"],
     "elasticsearch_sink": ["compression", "failover_urls", "payload_field", "pipeline", "token"],
+    "elasticsearch_source": ["check_keys", "keep_source"],
     "file_sink": ["csv.escape_formulas", "csv.header", "flush_interval"],
     "file_source": [*CSV, "compression", "encoding", "ignore_older", "include_metadata", "long_line", "multiline.continue_pattern",
                     "multiline.max_lines", "multiline.timeout", "partial_line_wait", "rotated_wait", "split_by_folder"],

@@ -69,9 +69,10 @@ class Source(polling_source.PollingCase):
     def test_continues_in_a_reopened_index_and_starts_over_in_a_recreated_one(self):
         self.write([0, 1])
         self.drain()
-        for step in ("/_close", "/_open?wait_for_active_shards=1"):
-            self.call("POST", step)
-            self.drain()
+        self.call("POST", "/_close")
+        self.assertIn("no open index matches", self.daemon.output("run", "--until-drained"))
+        self.call("POST", "/_open?wait_for_active_shards=1")
+        self.drain()
         self.call("DELETE", "")
         self.write([2])
         self.drain()

@@ -7,6 +7,7 @@
 #include <array>
 #include <optional>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
 
@@ -65,12 +66,12 @@ void check_document_id(std::string_view id) {
   if (id.size() > 512 || !is_utf8(id)) throw RecordError("record.invalid_name", "the document ID is longer than 512 bytes or not UTF-8");
 }
 
-void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out) {
-  out.append(R"({")").append(action).append(R"(":{"_index":)");
-  append_json_string(index, out);
-  out += R"(,"_id":)";
-  append_json_string(id, out);
-  out += "}}\n";
+void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out, std::string_view routing) {
+  JsonWriter json(out);
+  json.begin_object().key(action).begin_object().key("_index").string(index).key("_id").string(id);
+  if (!routing.empty()) json.key("routing").string(routing);
+  json.end_object().end_object();
+  out += '\n';
 }
 
 BulkApi::BulkApi(const Settings& settings, Cluster& cluster)

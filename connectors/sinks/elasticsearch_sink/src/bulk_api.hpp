@@ -14,7 +14,7 @@ namespace sluice::elasticsearch_sink {
 // Throws RecordError for an id for which the server would reject the whole request.
 void check_document_id(std::string_view id);
 // Appends the first line of a bulk item.
-void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out);
+void append_action(std::string_view action, std::string_view index, std::string_view id, std::string& out, std::string_view routing = {});
 
 // The requests that the sink makes, and the classification of their errors.
 class BulkApi {

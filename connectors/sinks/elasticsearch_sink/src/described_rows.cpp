@@ -6,10 +6,10 @@
 #include <algorithm>
 
 #include <sluice/change/declared_type.hpp>
-#include <sluice/change/table_info.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
 
+#include "copied_mappings.hpp"
 #include "field_names.hpp"
 #include "field_types.hpp"
 #include "inferred_types.hpp"
@@ -31,6 +31,18 @@ bool has_outdated_part(JsonValue field, const Type& type) {
 void DescribedRows::begin_batch() {
   typed_.forget();
   plans_.clear();
+}
+
+const TableSchema& DescribedRows::copy_mappings(const std::string& index, const TableSchema& table, std::string_view mappings) {
+  Plan& plan = plans_[index];
+  if (infers_ && !plan.is_typed) plan.is_typed = adopt(index);
+  if (plan.is_typed == true && infers_ && !plan.copied.contains(mappings)) {
+    copy_missing_mappings(typed_, context_, index, table, mappings);
+    plan.copied.emplace(mappings);
+  }
+  rest_ = table;
+  std::erase_if(rest_.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kOther; });
+  return rest_;
 }
 
 bool DescribedRows::adopt(const std::string& index) {
@@ -150,26 +162,23 @@ void DescribedRows::report(const std::string& index, const TableColumn& column, 
   context_.sync_conditions();
 }
 
-bool DescribedRows::append(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, std::string& out) {
+bool DescribedRows::write(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, JsonWriter& json) {
   Plan& plan = plan_for(index, table, row);
   if (std::ranges::none_of(plan.columns, [](const auto& entry) { return entry.second.has_value(); })) return false;
-  const auto member = [&](std::string_view name) -> std::string& {
-    if (out.back() != '{') out += ',';
-    append_json_string(name, out);
-    return out += ':';
-  };
   std::map<std::string, std::string> originals;  // as JSON; empty for null
-  out += '{';
+  std::string value;
+  json.begin_object();
   for (const JsonValue field : row) {
     const auto found = plan.columns.find(field.key());
     if (field.key().starts_with(values::kOriginalPrefix)) {
       // The source's own original wins.
       if (std::string& original = originals[std::string(field.key())]; !field.is_null()) field.append_json(original.erase());
     } else if (found == plan.columns.end() || !found->second) {
-      field.append_json(member(field.key()));
+      json.key(field.key()).value(field);
     } else {
       mirror::StoredColumn& column = found->second->stored;
-      const values::Fit fit = append_value(index, *found->second, field, table.has_database_text, member(field.key()));
+      const values::Fit fit = append_value(index, *found->second, field, table.has_database_text, value.erase());
+      json.key(field.key()).raw(value);
       if (is_partial && column.has_originals) originals.try_emplace(values::original_column(column.name));
       if (fit == values::Fit::kExact) continue;
       const TableColumn kept{.name = values::original_column(column.name)};
@@ -180,13 +189,13 @@ bool DescribedRows::append(const std::string& index, const TableSchema& table, J
       report(index, {.name = column.name, .type = is_outgrown ? Type{.kind = TypeKind::kDecimal} : found->second->type}, fit);
       std::string text;
       values::append_original(field, text);
-      if (std::string& original = originals[kept.name]; original.empty()) original = cdc::json_quote(text);
+      if (std::string& original = originals[kept.name]; original.empty()) JsonWriter(original).string(text);
     }
   }
-  for (const auto& [name, json] : originals) {
-    if (is_partial || !json.empty()) member(name) += json.empty() ? "null" : json;
+  for (const auto& [name, original] : originals) {
+    if (is_partial || !original.empty()) json.key(name).raw(original.empty() ? "null" : original);
   }
-  out += '}';
+  json.end_object();
   return true;
 }
 

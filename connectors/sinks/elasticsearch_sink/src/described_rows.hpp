@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
@@ -23,8 +24,11 @@ class DescribedRows {
 
   // An index may have been deleted or rolled over since the last batch.
   void begin_batch();
-  // Appends the row's document. Returns false instead if the index is not typed, because it already had documents.
-  [[nodiscard]] bool append(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, std::string& out);
+  // For a row with documents::kMappingHeader: gives a new or typed index those mappings. Returns the columns that they do not cover,
+  // which are valid until the next call.
+  [[nodiscard]] const TableSchema& copy_mappings(const std::string& index, const TableSchema& table, std::string_view mappings);
+  // Writes the row's document. Returns false instead if the index is not typed, because it already had documents.
+  [[nodiscard]] bool write(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, JsonWriter& json);
 
  private:
   struct Column {
@@ -37,6 +41,7 @@ class DescribedRows {
     std::optional<std::vector<TableColumn>> described;
     // An entry without a value is a field that is sent as it is.
     std::map<std::string, std::optional<Column>, std::less<>> columns;
+    std::set<std::string, std::less<>> copied;  // the values of documents::kMappingHeader
   };
 
   [[nodiscard]] bool adopt(const std::string& index);
@@ -55,6 +60,7 @@ class DescribedRows {
   values::Decoder decoder_;
   values::Value value_;
   JsonDocument json_;
+  TableSchema rest_;
   std::set<std::string> hidden_;       // the indexes with a condition
   std::map<std::string, Plan> plans_;  // by index
 };

@@ -7,14 +7,19 @@
 #include <charconv>
 #include <iterator>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::elasticsearch_sink {
 namespace {
 
 // A cursor is the number of remaining documents, a space and the scroll's id.
-std::string scroll_id_of(std::string_view cursor) {
-  return cdc::json_quote(cursor.substr(cursor.find(' ') + 1));
+std::string scroll_request(std::string_view cursor, bool continues) {
+  std::string body;
+  JsonWriter json(body);
+  json.begin_object();
+  if (continues) json.key("scroll").string("5m");
+  json.key("scroll_id").string(cursor.substr(cursor.find(' ') + 1)).end_object();
+  return body;
 }
 
 Document document_of(JsonValue found) {
@@ -58,7 +63,7 @@ Documents::Page Documents::scroll(const std::string& index, std::string_view cur
       cursor.empty()
           ? cluster_.send("POST", fmt::format("{}/_search?scroll=5m&size={}&sort=_doc&_source=false&allow_partial_search_results=false",
                                               index_path(index), std::min(size, kPageSize)))
-          : cluster_.send("POST", "/_search/scroll", R"({"scroll":"5m","scroll_id":)" + scroll_id_of(cursor) + '}');
+          : cluster_.send("POST", "/_search/scroll", scroll_request(cursor, /*continues=*/true));
   const JsonValue root = parse_response(response, response_);
   Page page{.documents = hits_of(response, root)};
   std::int64_t remaining = root["hits"]["total"]["value"].as_int64().value_or(0);
@@ -73,7 +78,7 @@ Documents::Page Documents::scroll(const std::string& index, std::string_view cur
 }
 
 void Documents::close(std::string_view cursor) {
-  static_cast<void>(cluster_.send("DELETE", "/_search/scroll", R"({"scroll_id":)" + scroll_id_of(cursor) + '}'));
+  static_cast<void>(cluster_.send("DELETE", "/_search/scroll", scroll_request(cursor, /*continues=*/false)));
 }
 
 void Documents::scan(const std::string& index, const std::function<bool(std::vector<Document>)>& visit) {
@@ -94,12 +99,13 @@ void Documents::scan(const std::string& index, const std::function<bool(std::vec
 
 std::vector<Document> Documents::get(std::span<const Document> wanted, bool with_sources) {
   if (wanted.empty()) return {};
-  std::string list;
-  for (const Document& document : wanted) {
-    list += fmt::format(R"({}{{"_index":{},"_id":{}}})", list.empty() ? "" : ",", cdc::json_quote(document.index),
-                        cdc::json_quote(document.id));
-  }
-  const HttpResult& response = cluster_.send("POST", with_sources ? "/_mget" : "/_mget?_source=false", R"({"docs":[)" + list + "]}");
+  std::string body;
+  JsonWriter json(body);
+  json.begin_object().key("docs").begin_array();
+  for (const Document& document : wanted)
+    json.begin_object().key("_index").string(document.index).key("_id").string(document.id).end_object();
+  json.end_array().end_object();
+  const HttpResult& response = cluster_.send("POST", with_sources ? "/_mget" : "/_mget?_source=false", body);
   if (response.status == 200 && response.body_cut && wanted.size() > 1) {
     std::vector<Document> found = get(wanted.first(wanted.size() / 2), with_sources);
     std::ranges::move(get(wanted.subspan(wanted.size() / 2), with_sources), std::back_inserter(found));

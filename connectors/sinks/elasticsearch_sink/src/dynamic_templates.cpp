@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "dynamic_templates.hpp"
 
-#include <fmt/format.h>
 #include <fnmatch.h>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "settings.hpp"
 
@@ -35,9 +34,13 @@ std::optional<std::string> apply_dynamic_templates(JsonValue templates, const st
       if (!selects("match", "unmatch", name) || !selects("path_match", "path_unmatch", path)) continue;
       if (rule["mapping"].kind() != JsonKind::kObject) return "";
       std::string mapping;
-      rule["mapping"].append_json(mapping);
-      if (!rule["mapping"]["type"].exists()) mapping.insert(1, fmt::format(R"("type":"{}"{})", type, mapping == "{}" ? "" : ","));
-      const std::string quoted = cdc::json_quote(name);
+      JsonWriter json(mapping);
+      json.begin_object();
+      if (!rule["mapping"]["type"].exists()) json.key("type").string(type);
+      for (const JsonValue option : rule["mapping"]) json.key(option.key()).value(option);
+      json.end_object();
+      std::string quoted;
+      JsonWriter(quoted).string(name);
       return replace_each(replace_each(mapping, "{dynamic_type}", type), "{name}", quoted.substr(1, quoted.size() - 2));
     }
   }

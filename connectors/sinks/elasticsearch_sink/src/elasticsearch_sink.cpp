@@ -11,12 +11,15 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/cdc/described_payload.hpp"
+#include "connectors/lib/documents/index_headers.hpp"
 #include "connectors/lib/upserts/hidden_key.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
 
-constexpr std::string_view kMergePrefix = R"({"doc_as_upsert":true,"doc":)";
+bool is_from_index(const Record& record) {
+  return !header_or_empty(record, documents::kIndexHeader).empty();
+}
 
 // With milliseconds, as the default date mapping stores it.
 std::string timestamp_text(std::int64_t time_us) {
@@ -169,7 +172,7 @@ void ElasticsearchSink::choose_name(const Batch& batch, const Record& record) {
 
 void ElasticsearchSink::begin_item(std::string_view action, std::string& out) const {
   check_document_id(id_);
-  append_action(action, index_, id_, out);
+  append_action(action, index_, id_, out, routing_);
 }
 
 bool ElasticsearchSink::select_id(const Batch& batch, const Record& record) {
@@ -201,20 +204,35 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
   if (select_id(batch, record) && admit(record)) begin_item("delete", out);
 }
 
-void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
-  if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
+void ElasticsearchSink::write_source(const Record& record, JsonValue document, JsonWriter& json) {
+  if (settings_.mapping == Mapping::kConnectSchema) return write_connect_document(document["schema"], document["payload"], json);
   static const TableSchema kUndescribed;
   const TableSchema* table = settings_.native_types && settings_.text_field.empty() ? schemas_.read_closest(record) : nullptr;
   if (table != nullptr && cdc::is_envelope(document, *table)) table = nullptr;
-  table = table == nullptr && infers_ ? &kUndescribed : names_.rename(unsigned_.mark(record, table));
-  if (table == nullptr || !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out)) payload_.append_to(out);
+  table = table == nullptr && infers_ ? &kUndescribed : names_.rename(unsigned_.mark(record, table), is_from_index(record));
+  if (const std::string_view mappings = header_or_empty(record, documents::kMappingHeader); table != nullptr && !mappings.empty())
+    table = &rows_.copy_mappings(index_, *table, mappings);
+  if (table != nullptr && rows_.write(index_, *table, document, settings_.mode == Mode::kUpsert, json)) return;
+  payload_.append_to(source_.erase());
+  json.raw(source_);
+}
+
+// An index that an earlier release has filled has the documents on other shards, so the header's routing is not applied.
+void ElasticsearchSink::read_routing(const Record& record, JsonValue document) {
+  routing_ = document["_routing"].text();
+  if (header_or_empty(record, documents::kRoutingHeader).empty() || std::exchange(has_reported_routing_, true)) return;
+  context_.set_condition({.code = "elasticsearch.no_routing",
+                          .text = "the source's documents have a custom routing, which their copies lack, so a routed search misses some",
+                          .hint = "Set `rows = true` in the source, which is the default of edition 4, and copy them into a new index."});
 }
 
 JsonValue ElasticsearchSink::read_document(const Batch& batch, const Record& record) {
   try {
     const JsonValue document = payload_.read(record);
     if (!settings_.text_field.empty() || settings_.mapping == Mapping::kConnectSchema) return document;
-    const std::string_view renamed = names_.rename(document, document[kDocCountField].exists() ? schemas_.read(record) : nullptr);
+    if (is_from_index(record)) read_routing(record, document);
+    const TableSchema* const table = document[kDocCountField].exists() ? schemas_.read(record) : nullptr;
+    const std::string_view renamed = names_.rename(document, table, is_from_index(record));
     if (renamed.empty()) return document;
     sluice_record copy = record.abi();
     copy.payload = abi_bytes(renamed);
@@ -230,6 +248,7 @@ JsonValue ElasticsearchSink::read_document(const Batch& batch, const Record& rec
 }
 
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
+  routing_.clear();
   if (settings_.id.find("{key}") != std::string::npos) upserts::reject_hidden_key(record);
   const bool is_explicit = settings_.on_tombstone != OnTombstone::kAuto;
   const std::string_view text = record.payload_or_empty();
@@ -255,15 +274,16 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   }
   if (settings_.mode == Mode::kUpsert) {
     begin_item("update", out);
-    out += kMergePrefix;
-    append_source(record, document, out);
-    out += '}';
+    JsonWriter json(out);
+    write_source(record, document, json.begin_object().key("doc_as_upsert").boolean(true).key("doc"));
+    json.end_object();
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
     payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", timestamp_text(record.event_time_us()));
   } else {
     begin_item("index", out);
-    append_source(record, document, out);
+    JsonWriter json(out);
+    write_source(record, document, json);
   }
   out += '\n';
 }

@@ -54,7 +54,8 @@ class ElasticsearchSink : public Sink {
   [[nodiscard]] JsonValue read_document(const Batch& batch, const Record& record);
   void encode_document(const Batch& batch, const Record& record, std::string& out);
   void encode_tombstone(const Batch& batch, const Record& record, std::string& out);
-  void append_source(const Record& record, JsonValue document, std::string& out);
+  void write_source(const Record& record, JsonValue document, JsonWriter& json);
+  void read_routing(const Record& record, JsonValue document);
   // Returns false if the ID is the record's position.
   bool select_id(const Batch& batch, const Record& record);
   // Call it for an ID that is not the record's position. Behaves as RetryOrder::admit does.
@@ -92,6 +93,9 @@ class ElasticsearchSink : public Sink {
   BulkBody body_;
   std::string index_;  // of the record being encoded
   std::string id_;
+  std::string routing_;
+  std::string source_;
+  bool has_reported_routing_ = false;
   // In cdc mode.
   std::optional<IndexTarget> index_target_;
   std::optional<documents::RenamingTarget> target_;

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <array>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/documents/renaming_target.hpp"
 #include "connectors/lib/sql/stored_names.hpp"
 
@@ -26,6 +28,10 @@ bool has_blank_part(std::string_view name) {
   return false;
 }
 
+bool is_source_metadata(std::string_view name) {
+  return name == "_id" || name == "_index" || name == "_routing";
+}
+
 std::optional<std::string> replaced_field_name(std::string_view name, const TableSchema* table) {
   if (name == kDocCountField && (table == nullptr || table->find(name) == nullptr)) return std::nullopt;
   return documents::replaced_name(stored_field_name, name);
@@ -42,25 +48,29 @@ std::optional<std::string> stored_field_name(std::string_view name, bool /*is_wh
   return replacement;
 }
 
-std::string_view FieldNames::rename(JsonValue document, const TableSchema* table) {
+std::string_view FieldNames::rename(JsonValue document, const TableSchema* table, bool has_metadata) {
   bool changes = false;
   for (const JsonValue field : document) changes = changes || replaced_field_name(field.key(), table);
   if (!changes) return {};
   document_.clear();
+  JsonWriter json(document_);
+  json.begin_object();
   for (const JsonValue field : document) {
+    if (has_metadata && is_source_metadata(field.key())) continue;
     const std::optional<std::string> name = replaced_field_name(field.key(), table);
     if (name && document[*name].exists()) throw documents::name_conflict("elasticsearch.rejected", field.key(), *name);
-    append_json_string(name ? *name : field.key(), document_ += document_.empty() ? '{' : ',');
-    field.append_json(document_ += ':');
+    json.key(name ? *name : field.key()).value(field);
   }
-  return document_ += '}';
+  json.end_object();
+  return document_;
 }
 
-const TableSchema* FieldNames::rename(const TableSchema* table) {
+const TableSchema* FieldNames::rename(const TableSchema* table, bool has_metadata) {
   const auto replacement = [](const TableColumn& column) { return documents::replaced_name(stored_field_name, column.name); };
   if (table == nullptr || std::ranges::none_of(table->columns, [&](const TableColumn& column) { return replacement(column).has_value(); }))
     return table;
   table_ = *table;
+  if (has_metadata) std::erase_if(table_.columns, [](const TableColumn& column) { return is_source_metadata(column.name); });
   for (TableColumn& column : table_.columns) column.name = replacement(column).value_or(column.name);
   return &table_;
 }

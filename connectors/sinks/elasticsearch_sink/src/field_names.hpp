@@ -21,11 +21,12 @@ inline constexpr std::string_view kDocCountField = "_doc_count";
 [[nodiscard]] std::optional<std::string> stored_field_name(std::string_view name, bool is_whole_key);
 
 // Applies that rule outside cdc mode. Each result is valid until the next call of its function.
+// With `has_metadata`, the row is from another index, and its `_id`, `_index` and `_routing` are left out.
 class FieldNames {
  public:
   // The JSON of the renamed document. Empty if no name changes. `table` may be null. Throws RecordError.
-  [[nodiscard]] std::string_view rename(JsonValue document, const TableSchema* table);
-  [[nodiscard]] const TableSchema* rename(const TableSchema* table);
+  [[nodiscard]] std::string_view rename(JsonValue document, const TableSchema* table, bool has_metadata);
+  [[nodiscard]] const TableSchema* rename(const TableSchema* table, bool has_metadata);
 
  private:
   std::string document_;

@@ -1,34 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "field_types.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/values/addresses.hpp>
 #include <sluice/values/times.hpp>
 
 #include "dynamic_templates.hpp"
 #include "field_values.hpp"
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
 
 struct FieldType {
   TypeKind kind;
-  std::string_view label;     // stored in the field's metadata
-  std::string_view type;      // the server's
-  std::string_view detected;  // what a dynamic template calls such values
-  std::string_view options = {};
+  std::string_view label;           // stored in the field's metadata
+  std::string_view type;            // the server's
+  std::string_view detected;        // what a dynamic template calls such values
+  std::string_view subfields = {};  // JSON
 };
 
 // A term has at most 32,766 bytes, and a character up to 4.
-constexpr std::string_view kKeywordLimit = R"(,"ignore_above":8191)";
-constexpr std::string_view kKeywordSubfield = R"(,"fields":{"keyword":{"type":"keyword","ignore_above":8191}})";
+constexpr int kKeywordLimit = 8191;
+constexpr std::string_view kKeywordSubfield = R"({"keyword":{"type":"keyword","ignore_above":8191}})";
 // `date` indexes milliseconds, and `date_nanos` only the years 1970 to 2262.
-constexpr std::string_view kNanosSubfield = R"(,"fields":{"nanos":{"type":"date_nanos","ignore_malformed":true}})";
+constexpr std::string_view kNanosSubfield = R"({"nanos":{"type":"date_nanos","ignore_malformed":true}})";
 
 // An object cannot have metadata, so this unused member marks it.
 constexpr std::string_view kJsonMark = "_sluice_json";
@@ -40,7 +39,7 @@ constexpr auto kFieldTypes = std::to_array<FieldType>({
     {TypeKind::kDecimal, "unsigned", "unsigned_long", "long"},
     {TypeKind::kString, "string", "text", "string", kKeywordSubfield},
     {TypeKind::kBinary, "binary", "binary", "binary", kKeywordSubfield},
-    {TypeKind::kUuid, "uuid", "keyword", "string", kKeywordLimit},
+    {TypeKind::kUuid, "uuid", "keyword", "string"},
     {TypeKind::kOther, "address", "ip", "string"},
     {TypeKind::kTime, "time", "keyword", "string"},
     {TypeKind::kDate, "date", "date", "date"},
@@ -123,6 +122,26 @@ values::Storage storage_as(TypeKind kind, const Type& type) {
   return {.kind = kind == kUuid ? kString : kind, .has_non_finite = false};
 }
 
+// `label` may be empty.
+std::string leaf_mapping(std::string_view type, std::string_view label, bool limits_length, std::string_view subfields = {}) {
+  std::string mapping;
+  JsonWriter json(mapping);
+  json.begin_object().key("type").string(type);
+  if (!label.empty()) json.key("meta").begin_object().key("sluice_type").string(label).end_object();
+  if (limits_length) json.key("ignore_above").number(kKeywordLimit);
+  if (!subfields.empty()) json.key("fields").raw(subfields);
+  json.end_object();
+  return mapping;
+}
+
+std::string json_object_mapping() {
+  std::string mapping;
+  JsonWriter json(mapping);
+  json.begin_object().key("dynamic").boolean(false).key("properties").begin_object();
+  json.key(kJsonMark).raw(member_mapping("boolean")).end_object().end_object();
+  return mapping;
+}
+
 class PropertyPlanner {
  public:
   PropertyPlanner(JsonValue templates, bool maps_unsigned) : templates_(templates), maps_unsigned_(maps_unsigned) {}
@@ -130,17 +149,20 @@ class PropertyPlanner {
   [[nodiscard]] std::string properties(JsonValue parent, const std::string& prefix, std::span<const TableColumn> columns) const {
     const bool is_closed = (parent["dynamic"].exists() && parent["dynamic"].text() != "true") || parent["enabled"].as_bool() == false;
     std::string out;
+    JsonWriter json(out);
+    json.begin_object();
     for (const TableColumn& column : columns) {
       const JsonValue field = find_field(parent, column.name);
       std::string mapping;
       if (column.name.starts_with(values::kOriginalPrefix)) {
-        if (!field.exists()) mapping = fmt::format(R"({{"type":"keyword"{}}})", kKeywordLimit);
+        if (!field.exists()) mapping = leaf_mapping("keyword", "", /*limits_length=*/true);
       } else if (!is_closed && column.type.kind != TypeKind::kUnknown) {
         mapping = property(field, prefix + column.name, item_type(column.type));
       }
-      if (!mapping.empty()) out += fmt::format("{}{}:{}", out.empty() ? '{' : ',', cdc::json_quote(column.name), mapping);
+      if (!mapping.empty()) json.key(column.name).raw(mapping);
     }
-    return out.empty() ? out : out + '}';
+    json.end_object();
+    return out == "{}" ? "" : out;
   }
 
  private:
@@ -149,12 +171,10 @@ class PropertyPlanner {
     if (field.exists() && (wanted.kind != TypeKind::kStruct || field["type"].exists() || is_json_object(field))) return "";
     if (auto chosen = field.exists() ? std::nullopt : apply_dynamic_templates(templates_, path, wanted.detected, wanted.type))
       return *chosen;
-    if (wanted.kind == TypeKind::kJson)
-      return fmt::format(R"({{"dynamic":false,"properties":{{"{}":{}}}}})", kJsonMark, member_mapping("boolean"));
-    if (wanted.kind != TypeKind::kStruct)
-      return fmt::format(R"({{"type":"{}","meta":{{"sluice_type":"{}"}}{}}})", wanted.type, wanted.label, wanted.options);
+    if (wanted.kind == TypeKind::kJson) return json_object_mapping();
+    if (wanted.kind != TypeKind::kStruct) return leaf_mapping(wanted.type, wanted.label, wanted.kind == TypeKind::kUuid, wanted.subfields);
     const std::string members = properties(field, path + '.', table_of(type).columns);
-    return members.empty() ? "" : R"({"properties":)" + members + '}';
+    return members.empty() ? "" : object_with("properties", members);
   }
 
   JsonValue templates_;
@@ -167,13 +187,6 @@ const Type& item_type(const Type& type) {
   const Type* item = &type;
   while (item->kind == TypeKind::kList) item = &item->children.at(0);
   return *item;
-}
-
-JsonValue find_field(JsonValue parent, std::string_view name) {
-  const JsonValue field = parent["properties"][name];
-  const std::size_t dot = name.find('.');
-  if (field.exists() || !parent.exists() || dot == std::string_view::npos) return field;
-  return find_field(parent["properties"][name.substr(0, dot)], name.substr(dot + 1));
 }
 
 bool is_own_field(JsonValue field) {
@@ -192,7 +205,7 @@ bool has_json_members(JsonValue field) {
 
 std::string member_mapping(std::string_view type) {
   if (type == "object") return R"({"type":"object"})";
-  return fmt::format(R"({{"type":"{}","meta":{{"sluice_type":"member"}}{}}})", type, type == "keyword" ? kKeywordLimit : "");
+  return leaf_mapping(type, "member", type == "keyword");
 }
 
 bool is_outdated_field(JsonValue field, const Type& type) {

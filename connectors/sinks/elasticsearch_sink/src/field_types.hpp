@@ -18,12 +18,14 @@
 #include <sluice/json_document.hpp>
 #include <sluice/values/storage.hpp>
 
+#include "connectors/lib/documents/index_headers.hpp"
+
 namespace sluice::elasticsearch_sink {
+
+using documents::find_field;
 
 // The type inside any lists, which have no mapping of their own.
 [[nodiscard]] const Type& item_type(const Type& type);
-// Follows the dots of `name`, as the server does.
-[[nodiscard]] JsonValue find_field(JsonValue parent, std::string_view name);
 // True if the sink has chosen the mapping.
 [[nodiscard]] bool is_own_field(JsonValue field);
 // True for the object of a JSON value whose members the sink maps.

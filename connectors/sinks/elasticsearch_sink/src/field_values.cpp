@@ -126,15 +126,15 @@ values::Storage json_storage(JsonField field) {
 }
 
 void append_typed_document(std::span<const mirror::Field> fields, bool is_partial, std::string& out) {
-  out += '{';
+  JsonWriter json(out);
+  std::string typed;
+  json.begin_object();
   for (const mirror::Field& field : fields) {
     if (!is_partial && field.value.is_null() && field.name.starts_with(values::kOriginalPrefix)) continue;
-    if (out.back() != '{') out += ',';
-    append_json_string(field.name, out);
-    out += ':';
-    field.typed != nullptr ? values::append_json(*field.typed, values::JsonStyle::kNative, out) : field.value.append_json(out);
+    if (field.typed != nullptr) values::append_json(*field.typed, values::JsonStyle::kNative, typed.erase());
+    field.typed != nullptr ? json.key(field.name).raw(typed) : json.key(field.name).value(field.value);
   }
-  out += '}';
+  json.end_object();
 }
 
 bool is_same_value(JsonValue stored, const values::Value& value) {
@@ -151,36 +151,35 @@ bool is_same_value(JsonValue stored, const values::Value& value) {
   return canonical_text(form, found) == canonical_text(form, wanted);
 }
 
-void EventForm::append_stored(JsonValue stored, const values::Storage& storage, std::string& out) {
+void EventForm::write_stored(JsonValue stored, const values::Storage& storage, JsonWriter& json) {
+  std::string text;
   if (storage.kind == TypeKind::kList && stored.kind() == JsonKind::kArray) {
-    out += '[';
-    for (const JsonValue item : stored) {
-      if (out.back() != '[') out += ',';
-      append_stored(item, item.kind() == JsonKind::kArray ? storage : storage.children.at(0), out);
-    }
-    out += ']';
+    json.begin_array();
+    for (const JsonValue item : stored) write_stored(item, item.kind() == JsonKind::kArray ? storage : storage.children.at(0), json);
+    json.end_array();
   } else if (storage.kind == TypeKind::kJson && !stored.is_null()) {
-    std::string text;
     (storage.adjust != fit_any_json && stored[kWrappedMember].exists() ? stored[kWrappedMember] : stored).append_json(text);
-    append_json_string(text, out);
+    json.string(text);
   } else if ((storage.kind == TypeKind::kBinary || storage.kind == TypeKind::kDecimal || storage.kind == TypeKind::kDouble) &&
              decoder_.decode(stored, storage, /*has_database_text=*/false, value_) != Fit::kReplaced) {
-    values::append_json(value_, values::JsonStyle::kEvent, out);
+    values::append_json(value_, values::JsonStyle::kEvent, text);
+    json.raw(text);
   } else {
-    stored.append_json(out);
+    json.value(stored);
   }
 }
 
 std::string EventForm::row(std::string_view source, std::span<const mirror::StoredColumn> columns) {
-  std::string out = "{";
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object();
   for (const JsonValue field : document_.parse(source)) {
-    if (out.size() > 1) out += ',';
-    append_json_string(field.key(), out);
-    out += ':';
+    json.key(field.key());
     const auto column = std::ranges::find(columns, field.key(), &mirror::StoredColumn::name);
-    column == columns.end() ? field.append_json(out) : append_stored(field, column->storage, out);
+    column == columns.end() ? static_cast<void>(json.value(field)) : write_stored(field, column->storage, json);
   }
-  return out + '}';
+  json.end_object();
+  return out;
 }
 
 void EventForm::append_key_part(JsonValue part, const Type& type, std::string& out) {
@@ -196,15 +195,17 @@ void EventForm::append_key_part(JsonValue part, const Type& type, std::string& o
 JsonValue EventForm::key(std::span<const mirror::Field> fields, std::span<const TableColumn> columns) {
   std::vector<mirror::Field> sorted(fields.begin(), fields.end());
   std::ranges::sort(sorted, {}, &mirror::Field::name);
-  std::string out = "{";
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object();
   for (const mirror::Field& field : sorted) {
-    if (out.size() > 1) out += ',';
-    append_json_string(field.name, out);
-    out += ':';
+    std::string part;
     const auto column = std::ranges::find(columns, field.name, &TableColumn::name);
-    column == columns.end() ? field.value.append_json(out) : append_key_part(field.value, column->type, out);
+    column == columns.end() ? field.value.append_json(part) : append_key_part(field.value, column->type, part);
+    json.key(field.name).raw(part);
   }
-  return document_.parse(out + '}');
+  json.end_object();
+  return document_.parse(out);
 }
 
 }  // namespace sluice::elasticsearch_sink

@@ -6,6 +6,7 @@
 #include <span>
 #include <string>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/values/decoder.hpp>
 
@@ -32,7 +33,7 @@ class EventForm {
   [[nodiscard]] JsonValue key(std::span<const mirror::Field> fields, std::span<const TableColumn> columns);
 
  private:
-  void append_stored(JsonValue stored, const values::Storage& storage, std::string& out);
+  void write_stored(JsonValue stored, const values::Storage& storage, JsonWriter& json);
   void append_key_part(JsonValue part, const Type& type, std::string& out);
 
   JsonDocument document_;

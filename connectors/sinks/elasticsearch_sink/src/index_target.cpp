@@ -12,6 +12,7 @@
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
 #include "field_types.hpp"
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -222,10 +223,10 @@ void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
 void IndexTarget::save_types(const std::string& index, std::span<const TableColumn> columns) {
   if (!settings_.follow_migrations || columns.empty()) return;
   std::string types;
-  for (const TableColumn& column : columns) {
-    types += fmt::format("{}{}:{}", types.empty() ? '{' : ',', cdc::json_quote(column.name), cdc::json_quote(format_type(column.type)));
-  }
-  types += '}';
+  JsonWriter json(types);
+  json.begin_object();
+  for (const TableColumn& column : columns) json.key(column.name).string(format_type(column.type));
+  json.end_object();
   if (saved_types_[index] == types) return;
   state_.write(types_key(index), types);
   saved_types_[index] = std::move(types);
@@ -258,7 +259,7 @@ std::set<std::string> IndexTarget::find_outdated_mappings(const mirror::Table& s
 // The id of a document has the names of the key's columns, unless it is one value that is not empty.
 void IndexTarget::check_ids(const mirror::Table& table, const ColumnChange& change) {
   if (!change.before.key) return;
-  const Document empty_key{.index = index_of(table), .id = fmt::format(R"({{{}:""}})", cdc::json_quote(change.before.name))};
+  const Document empty_key{.index = index_of(table), .id = object_with(change.before.name, R"("")")};
   if (std::ranges::count(table.columns, true, &TableColumn::key) > 1 || !documents_.get({&empty_key, 1}, false).empty()) {
     throw_needs_snapshot(
         fmt::format("column {} was renamed to {}, which changes the documents' ids", change.before.name, change.after.name));
@@ -399,9 +400,7 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
   body_.add([&](std::string& out) {
     if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
     append_action(updates ? "update" : "index", index, id, out);
-    if (updates) out += R"({"doc":)";
-    out += source;
-    out += updates ? "}\n" : "\n";
+    out.append(updates ? object_with("doc", source) : source).push_back('\n');
   });
 }
 

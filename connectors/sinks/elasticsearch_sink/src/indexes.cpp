@@ -7,37 +7,22 @@
 #include <array>
 
 #include <sluice/change/fingerprint.hpp>
-#include <sluice/change/table_info.hpp>
 
 #include "field_types.hpp"
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
-
-using cdc::json_quote;
 
 JsonValue first_member(JsonValue object) {
   return object.begin() == object.end() ? JsonValue() : *object.begin();
 }
 
-// The members that `keeps` accepts, each after a comma.
-template <typename Keeps>
-std::string members_of(JsonValue object, const Keeps& keeps) {
-  std::string out;
-  for (const JsonValue member : object) {
-    if (keeps(member.key())) member.append_json(out.append(",").append(json_quote(member.key())).append(":"));
-  }
-  return out;
-}
-
-std::string object_of(std::string_view members) {
-  return fmt::format("{{{}}}", members.substr(members.empty() ? 0 : 1));
-}
-
 // `alias` is a member of the response of GET _alias.
-std::string add_alias_action(std::string_view index, std::string_view name, JsonValue alias) {
-  return fmt::format(R"({{"add":{{"index":{},"alias":{}{}}}}})", json_quote(index), json_quote(name),
-                     members_of(alias, [](std::string_view) { return true; }));
+void write_add_alias(std::string_view index, std::string_view name, JsonValue alias, JsonWriter& json) {
+  json.begin_object().key("add").begin_object().key("index").string(index).key("alias").string(name);
+  copy_members(alias, [](std::string_view) { return true; }, json);
+  json.end_object().end_object();
 }
 
 // Covers the types that the sink or dynamic mapping chooses, apart from text, which takes any scalar.
@@ -85,9 +70,10 @@ std::optional<std::string> Indexes::identity(const std::string& index) {
 void Indexes::create(const std::string& index) {
   BulkBody body;
   body.add([&](std::string& out) {
-    out += fmt::format(R"({{"delete":{{"_index":{},"_id":"sluice: create the index","version":0,"version_type":"external_gte"}}}})"
-                       "\n",
-                       json_quote(index));
+    JsonWriter json(out);
+    json.begin_object().key("delete").begin_object().key("_index").string(index).key("_id").string("sluice: create the index");
+    json.key("version").number(0).key("version_type").string("external_gte").end_object().end_object();
+    out += '\n';
   });
   api_.send(body);
   if (identity(index)) return;
@@ -168,23 +154,28 @@ void Indexes::clone(const std::string& from, const std::string& to) {
 }
 
 void Indexes::hand_over(const std::string& from, const std::string& to, const std::string& alias) {
-  std::string actions = alias.empty() ? "" : add_alias_action(to, alias, {}) + ',';
-  for (const JsonValue known : call("GET", index_path(from) + "/_alias")[from]["aliases"]) {
-    actions += add_alias_action(to, known.key(), known) + ',';
-  }
-  call("POST", "/_aliases", fmt::format(R"({{"actions":[{}{{"remove_index":{{"index":{}}}}}]}})", actions, json_quote(from)));
+  std::string actions;
+  JsonWriter json(actions);
+  json.begin_array();
+  if (!alias.empty()) write_add_alias(to, alias, {}, json);
+  for (const JsonValue known : call("GET", index_path(from) + "/_alias")[from]["aliases"]) write_add_alias(to, known.key(), known, json);
+  json.begin_object().key("remove_index").begin_object().key("index").string(from).end_object().end_object().end_array();
+  call("POST", "/_aliases", object_with("actions", actions));
 }
 
 void Indexes::rename(const std::string& from, const std::string& to) {
   if (!identity(from)) return;
   std::string actions;
+  JsonWriter json(actions);
+  json.begin_array();
   for (const JsonValue index : call("GET", index_path(from) + "/_alias")) {
     if (index.key() == from) continue;
-    actions += fmt::format(R"({}{},{{"remove":{{"index":{},"alias":{}}}}})", actions.empty() ? "" : ",",
-                           add_alias_action(index.key(), to, index["aliases"][from]), json_quote(index.key()), json_quote(from));
+    write_add_alias(index.key(), to, index["aliases"][from], json);
+    json.begin_object().key("remove").begin_object().key("index").string(index.key()).key("alias").string(from).end_object().end_object();
   }
-  if (!actions.empty()) {
-    call("POST", "/_aliases", R"({"actions":[)" + actions + "]}");
+  json.end_array();
+  if (actions != "[]") {
+    call("POST", "/_aliases", object_with("actions", actions));
     return;
   }
   if (!identity(to)) clone(from, to);
@@ -209,14 +200,17 @@ void Indexes::map_numbers(const std::string& index, std::span<const TableColumn>
   const JsonValue mappings = first_member(call("GET", index_path(index) + "/_mapping"))["mappings"];
   if (mappings["dynamic_templates"].exists() || (mappings["dynamic"].exists() && mappings["dynamic"].text() != "true")) return;
   std::string fields;
+  JsonWriter json(fields);
+  json.begin_object();
   for (const TableColumn& column : columns) {
     // NaN and the infinities arrive as strings.
     if (is_real(column) && !mappings["properties"][column.name].exists())
-      fields += fmt::format(R"(,{}:{{"type":"double","ignore_malformed":true}})", json_quote(column.name));
+      json.key(column.name).raw(R"({"type":"double","ignore_malformed":true})");
   }
-  if (fields.empty()) return;
+  json.end_object();
+  if (fields == "{}") return;
   // After a refusal, dynamic mapping applies.
-  const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", R"({"properties":)" + object_of(fields) + '}');
+  const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", object_with("properties", fields));
   if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
 }
 
@@ -242,15 +236,20 @@ void Indexes::replace(const std::string& index, const std::set<std::string>& fie
   const JsonValue old = first_member(root);
   const std::string old_name(old.key());
   const std::string name = fmt::format("{}-{:014x}", index, cdc::Fingerprint().add(old["settings"]["index.uuid"].text()).value());
-  const std::string settings = members_of(old["settings"], [](std::string_view key) { return !is_internal_setting(key); });
-  const std::string options = members_of(old["mappings"], [](std::string_view key) { return key != "properties"; });
   // A column's name with a dot is mapped inside an object.
-  const std::string kept = members_of(old["mappings"]["properties"], [&](std::string_view key) {
+  const auto is_kept = [&](std::string_view key) {
     return std::ranges::none_of(fields, [&](std::string_view field) { return field == key || field.substr(0, field.find('.')) == key; });
-  });
+  };
+  std::string body;
+  JsonWriter json(body);
+  json.begin_object().key("settings").begin_object();
+  copy_members(old["settings"], [](std::string_view key) { return !is_internal_setting(key); }, json);
+  json.end_object().key("mappings").begin_object().key("properties").begin_object();
+  copy_members(old["mappings"]["properties"], is_kept, json);
+  copy_members(old["mappings"], [](std::string_view key) { return key != "properties"; }, json.end_object());
+  json.end_object().end_object();
   drop_staging(name);
-  call("PUT", index_path(name),
-       fmt::format(R"({{"settings":{},"mappings":{{"properties":{}{}}}}})", object_of(settings), object_of(kept), options));
+  call("PUT", index_path(name), body);
   fill(name);
   documents_.refresh(name);
   hand_over(old_name, name, old_name == index ? index : "");

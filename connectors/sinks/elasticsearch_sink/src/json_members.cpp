@@ -6,11 +6,12 @@
 #include <algorithm>
 #include <map>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/values/numbers.hpp>
 
 #include "field_types.hpp"
 #include "field_values.hpp"
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -52,37 +53,37 @@ class MemberWalk {
   explicit MemberWalk(std::int64_t room) : room_(room) {}
 
   // `is_member` is false until the walk enters JSON, which may be part of a struct.
-  void append(JsonValue value, JsonValue field, const std::string& path, bool is_member) {
+  void write(JsonValue value, JsonValue field, const std::string& path, bool is_member, JsonWriter& json) {
     if (value.kind() == JsonKind::kArray) {
-      json += '[';
-      for (const JsonValue item : value) {
-        if (json.back() != '[') json += ',';
-        append(item, field, path, is_member);
-      }
-      json += ']';
+      json.begin_array();
+      for (const JsonValue item : value) write(item, field, path, is_member, json);
+      json.end_array();
     } else if (value.is_null() || (is_member ? mapped_type(field) != "object" && !is_own_field(field) : !has_json_members(field))) {
-      value.append_json(json);
+      json.value(value);
     } else if (is_member && !claim(field, path, member_type(value.kind()))) {
       fit = Fit::kReplaced;
-      json += "null";
+      json.null();
     } else if (value.kind() == JsonKind::kObject) {
-      append_object(value, field, path, is_member || is_json_object(field));
+      write_object(value, field, path, is_member || is_json_object(field), json);
     } else {
       constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53U;
       const std::int64_t integer = value.kind() == JsonKind::kNumber ? value.as_int64().value_or(0) : 0;
       if (integer > kExactInDouble || integer < -kExactInDouble) fit = std::max(fit, Fit::kRounded);
-      value.append_json(json);
+      json.value(value);
     }
   }
 
   [[nodiscard]] std::string new_properties() const {
     std::string out;
-    for (const auto& [path, type] : added_)
-      out += fmt::format("{}{}:{}", out.empty() ? '{' : ',', cdc::json_quote(path), member_mapping(type));
-    return out.empty() ? out : out + '}';
+    if (added_.empty()) return out;
+    JsonWriter json(out);
+    json.begin_object();
+    for (const auto& [path, type] : added_) json.key(path).raw(member_mapping(type));
+    json.end_object();
+    return out;
   }
 
-  std::string json;
+  std::string text;
   Fit fit = Fit::kExact;
   bool lacks_room = false;
 
@@ -104,19 +105,16 @@ class MemberWalk {
     return true;
   }
 
-  void append_object(JsonValue object, JsonValue field, const std::string& path, bool has_members) {
-    json += '{';
+  void write_object(JsonValue object, JsonValue field, const std::string& path, bool has_members, JsonWriter& json) {
+    json.begin_object();
     for (const JsonValue member : object) {
       if (has_members && !(is_member_name(member.key()) && claim_parents(field, path, member.key()))) {
         fit = Fit::kReplaced;
         continue;
       }
-      if (json.back() != '{') json += ',';
-      append_json_string(member.key(), json);
-      json += ':';
-      append(member, find_field(field, member.key()), fmt::format("{}.{}", path, member.key()), has_members);
+      write(member, find_field(field, member.key()), fmt::format("{}.{}", path, member.key()), has_members, json.key(member.key()));
     }
-    json += '}';
+    json.end_object();
   }
 
   std::int64_t room_;
@@ -139,17 +137,15 @@ bool is_part_of(JsonValue stored, JsonValue whole) {
 }
 
 std::string with_changes(JsonValue document, const FieldChanges& changes) {
-  std::string out = "{";
-  const auto member = [&](std::string_view name) -> std::string& {
-    return out.append(out.size() > 1 ? "," : "").append(cdc::json_quote(name)).append(":");
-  };
-  for (const JsonValue field : document) {
-    if (!changes.contains(field.key())) field.append_json(member(field.key()));
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object();
+  copy_members(document, [&](std::string_view name) { return !changes.contains(name); }, json);
+  for (const auto& [name, value] : changes) {
+    if (!value.empty()) json.key(name).raw(value);
   }
-  for (const auto& [name, json] : changes) {
-    if (!json.empty()) member(name) += json;
-  }
-  return out + '}';
+  json.end_object();
+  return out;
 }
 
 // The original of a list is JSON, unless the event had PostgreSQL's text.
@@ -167,7 +163,8 @@ JsonValue original_field(JsonValue original, TypeKind kind, JsonDocument& docume
 Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, std::string& out) {
   const auto walk_with = [&](std::int64_t room) {
     MemberWalk walk(room);
-    walk.append(value, find_field(typed.mapping(index), column), column, /*is_member=*/false);
+    JsonWriter json(walk.text);
+    walk.write(value, find_field(typed.mapping(index), column), column, /*is_member=*/false, json);
     return walk;
   };
   MemberWalk walk = walk_with(0);
@@ -182,7 +179,7 @@ Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string
     typed.try_to_map(index, properties);
     tried = std::move(properties);
   }
-  out += walk.json;
+  out += walk.text;
   return walk.fit;
 }
 
@@ -204,7 +201,7 @@ void JsonMembers::fit(const std::string& index, const std::string& table, std::s
     JsonDocument event;
     std::string text;
     values::append_original(event.parse(EventForm().row(source, typed_.stored_columns(index, columns)))[name], text);
-    changes[kept.name] = cdc::json_quote(text);
+    JsonWriter(changes[kept.name].erase()).string(text);
   }
   if (!changes.empty()) source = with_changes(row, changes);
 }

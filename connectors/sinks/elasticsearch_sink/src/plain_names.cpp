@@ -5,8 +5,9 @@
 
 #include <algorithm>
 
-#include <sluice/change/table_info.hpp>
 #include <sluice/name_template.hpp>
+
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -75,7 +76,7 @@ std::string PlainNames::claim(const std::string& plain, const std::string& full,
   if (is_reserved || owner != names.end()) return full;
   if (!names.empty()) return indexes_.is_empty(plain) && !indexes_.add_alias(plain, full) ? plain : full;
   // One request creates both, so only one topic can win.
-  const HttpResult& response = cluster_.send("PUT", index_path(plain), R"({"aliases":{)" + cdc::json_quote(full) + ":{}}}");
+  const HttpResult& response = cluster_.send("PUT", index_path(plain), object_with("aliases", object_with(full, "{}")));
   if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
   return response.status == 200 ? plain : full;
 }

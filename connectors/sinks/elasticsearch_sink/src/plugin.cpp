@@ -8,7 +8,11 @@
 constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
      "Up to release 0.2: a primary key changed, and the event lacked the row's TOAST values."},
+    {"elasticsearch.mapping_not_copied", sluice::CodeKind::kInvalidInput,
+     "The server rejects the mapping that a field has in the source's index, for example because it lacks an analyzer."},
     {"elasticsearch.no_key", sluice::CodeKind::kInvalidInput, "`id` is the key, but rows have none, so each becomes a new document."},
+    {"elasticsearch.no_routing", sluice::CodeKind::kInvalidInput,
+     "A document had a custom routing in its source, which only rows carry. A routed search misses it."},
     {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput,
      "The record cannot be applied to the index. The message gives the reason. A tombstone is rejected in `data_stream` mode, and in "
      "`insert` mode without `id`. A mirror ignores it."},

@@ -39,79 +39,69 @@ std::string_view mapped_field_type(JsonValue schema) {
   throw RecordError("record.invalid_payload", "the payload's schema has a field without a valid type");
 }
 
-void append_scalar_mapping(JsonValue schema, std::string& out) {
+void write_scalar_mapping(JsonValue schema, JsonWriter& json) {
   constexpr std::int64_t kDayMs = 86'400'000;
   const std::string_view type = mapped_field_type(schema);
   const JsonValue fallback = schema["default"];
-  out += fmt::format(R"({{"type":"{}")", type);
+  json.begin_object().key("type").string(type);
   if (type == "text") {
-    out += R"(,"fields":{"keyword":{"type":"keyword","ignore_above":256}})";
+    json.key("fields").raw(R"({"keyword":{"type":"keyword","ignore_above":256}})");
   } else if (connect_logical_type(schema) == "Date" && fallback.as_int64()) {
-    out += fmt::format(R"(,"null_value":{})", static_cast<std::int32_t>(fallback.as_int64().value_or(0)) * kDayMs);
+    json.key("null_value").number(static_cast<std::int32_t>(fallback.as_int64().value_or(0)) * kDayMs);
   } else if (type != "binary" && fallback.exists() && !fallback.is_null()) {
-    out += R"(,"null_value":)";
-    fallback.append_json(out);
+    json.key("null_value").value(fallback);
   }
-  out += '}';
+  json.end_object();
 }
 
-void append_schema_mapping(JsonValue schema, std::string& out) {
+void write_schema_mapping(JsonValue schema, JsonWriter& json) {
   const std::string_view type = schema["type"].text();
-  if (type == "array") return append_schema_mapping(schema["items"], out);
-  if (type != "struct" && type != "map") return append_scalar_mapping(schema, out);
-  const auto property = [&](std::string_view name, JsonValue inner) {
-    if (out.back() != '{') out += ',';
-    append_json_string(name, out);
-    out += ':';
-    append_schema_mapping(inner, out);
-  };
-  out += R"({"properties":{)";
+  if (type == "array") return write_schema_mapping(schema["items"], json);
+  if (type != "struct" && type != "map") return write_scalar_mapping(schema, json);
+  json.begin_object().key("properties").begin_object();
   if (type == "map") {
-    property("key", schema["keys"]);
-    property("value", schema["values"]);
+    write_schema_mapping(schema["keys"], json.key("key"));
+    write_schema_mapping(schema["values"], json.key("value"));
   }
-  for (const JsonValue field : schema["fields"]) property(field["field"].text(), field);
-  out += "}}";
+  for (const JsonValue field : schema["fields"]) write_schema_mapping(field, json.key(field["field"].text()));
+  json.end_object().end_object();
 }
 
-void append_map_entry(JsonValue schema, JsonValue pair, std::string& out) {
+void write_map_entry(JsonValue schema, JsonValue pair, JsonWriter& json) {
   auto part = pair.begin();
   if (part != pair.end()) ++part;
   if (part == pair.end()) throw RecordError("record.invalid_payload", "an entry of a map is not a pair");
-  out += R"({"key":)";
-  append_connect_document(schema["keys"], *pair.begin(), out);
-  out += R"(,"value":)";
-  append_connect_document(schema["values"], *part, out);
-  out += '}';
+  write_connect_document(schema["keys"], *pair.begin(), json.begin_object().key("key"));
+  write_connect_document(schema["values"], *part, json.key("value"));
+  json.end_object();
 }
 
 }  // namespace
 
-void append_connect_document(JsonValue schema, JsonValue value, std::string& out) {
+void write_connect_document(JsonValue schema, JsonValue value, JsonWriter& json) {
   const std::string_view type = schema["type"].text();
   const bool is_object = value.kind() == JsonKind::kObject;
-  if (type.empty() || (!is_object && value.kind() != JsonKind::kArray)) return value.append_json(out);
+  if (type.empty() || (!is_object && value.kind() != JsonKind::kArray)) {
+    json.value(value);
+    return;
+  }
   const JsonValue fields = schema["fields"];
   auto field = fields.begin();  // JsonConverter writes a struct in the order of its schema
-  out += is_object ? '{' : '[';
-  for (auto item = value.begin(); item != value.end(); ++item) {
-    if (item != value.begin()) out += ',';
+  is_object ? json.begin_object() : json.begin_array();
+  for (const JsonValue item : value) {
     JsonValue inner = schema[type == "map" ? "values" : "items"];
     if (field != fields.end()) {
-      if ((*field)["field"].text() == (*item).key()) inner = *field;
+      if ((*field)["field"].text() == item.key()) inner = *field;
       ++field;
     }
-    if (is_object) {
-      append_json_string((*item).key(), out);
-      out += ':';
-    }
+    if (is_object) json.key(item.key());
     if (type == "map" && !is_object) {
-      append_map_entry(schema, *item, out);
+      write_map_entry(schema, item, json);
     } else {
-      append_connect_document(inner, *item, out);
+      write_connect_document(inner, item, json);
     }
   }
-  out += is_object ? '}' : ']';
+  is_object ? json.end_object() : json.end_array();
 }
 
 bool SchemaMappings::has_mapping(const std::string& index) {
@@ -134,7 +124,8 @@ void SchemaMappings::ensure(const std::string& index, JsonValue schema) {
                         {.hint = R"(create the mapping, or set mapping = "dynamic")"});
     }
     std::string mapping;
-    append_schema_mapping(schema, mapping);
+    JsonWriter json(mapping);
+    write_schema_mapping(schema, json);
     const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", mapping);
     if (response.status == 400)
       throw RecordError("elasticsearch.rejected", "the mapping was rejected: " + response.body.substr(0, 500), {.http_status = 400});

@@ -5,12 +5,14 @@
 #include <set>
 #include <string>
 
+#include <sluice/json_writer.hpp>
+
 #include "cluster.hpp"
 
 namespace sluice::elasticsearch_sink {
 
 // Appends `value` as JSON. A map whose keys are not strings becomes a list of {"key", "value"}.
-void append_connect_document(JsonValue schema, JsonValue value, std::string& out);
+void write_connect_document(JsonValue schema, JsonValue value, JsonWriter& json);
 
 class SchemaMappings {
  public:

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include <sluice/change/table_info.hpp>
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -53,7 +53,7 @@ std::string StateIndex::read_released(const std::string& id) {
 void StateIndex::prepare_mapping() {
   const std::string mapping = R"({"properties":{"mirror":{"type":"object","enabled":false}}})";
   const std::string path = index_path(settings_.checkpoint_index);
-  const HttpResult* response = &cluster_.send("PUT", path, R"({"mappings":)" + mapping + '}');
+  const HttpResult* response = &cluster_.send("PUT", path, object_with("mappings", mapping));
   if (response->status != 200) response = &cluster_.send("PUT", path + "/_mapping", mapping);
   if (response->status != 200 && !is_refusal(*response)) throw_http_error(*response);
   has_mapping_ = true;
@@ -61,8 +61,10 @@ void StateIndex::prepare_mapping() {
 
 const HttpResult& StateIndex::put(const std::string& id, const std::optional<std::string>& value) {
   if (!has_mapping_) prepare_mapping();
-  return value ? cluster_.post(path_of(id), "application/json", R"({"mirror":{"value":)" + cdc::json_quote(*value) + "}}")
-               : cluster_.send("DELETE", path_of(id));
+  if (!value) return cluster_.send("DELETE", path_of(id));
+  std::string body;
+  JsonWriter(body).begin_object().key("mirror").begin_object().key("value").string(*value).end_object().end_object();
+  return cluster_.post(path_of(id), "application/json", body);
 }
 
 std::string StateIndex::read_note(const std::string& id) {

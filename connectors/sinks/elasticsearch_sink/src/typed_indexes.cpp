@@ -6,9 +6,8 @@
 #include <algorithm>
 #include <charconv>
 
-#include <sluice/change/table_info.hpp>
-
 #include "field_types.hpp"
+#include "json_object.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -21,12 +20,13 @@ constexpr std::string_view kTypedMark = "sluice_native_types";
 }
 
 // The server replaces the whole _meta object.
-std::string marked_meta(JsonValue meta) {
-  std::string out = fmt::format(R"({{"{}":true)", kTypedMark);
-  for (const JsonValue member : meta) {
-    if (member.key() != kTypedMark) member.append_json(out.append(",").append(cdc::json_quote(member.key())).append(":"));
-  }
-  return out + '}';
+std::string marked_mapping(JsonValue meta, std::string_view properties) {
+  std::string body;
+  JsonWriter json(body);
+  json.begin_object().key("_meta").begin_object().key(kTypedMark).boolean(true);
+  copy_members(meta, [](std::string_view name) { return name != kTypedMark; }, json);
+  json.end_object().key("properties").raw(properties.empty() ? "{}" : properties).end_object();
+  return body;
 }
 
 }  // namespace
@@ -86,10 +86,10 @@ std::optional<std::string> TypedIndexes::put_mapping(const std::string& index, c
 }
 
 // An older index behind the alias may have other types.
-void TypedIndexes::try_to_map(const std::string& index, const std::string& properties) {
+std::optional<std::string> TypedIndexes::try_to_map(const std::string& index, const std::string& properties) {
   const std::string newest = load(index).newest;
   cached_.erase(index);
-  put_mapping(newest.empty() ? index : newest, R"({"properties":)" + properties + '}');
+  return put_mapping(newest.empty() ? index : newest, object_with("properties", properties));
 }
 
 void TypedIndexes::extend(const std::string& index, std::span<const TableColumn> columns) {
@@ -97,8 +97,7 @@ void TypedIndexes::extend(const std::string& index, std::span<const TableColumn>
   if (!found.exists()) throw_cannot_map(index, "its mapping cannot be read");
   const std::string properties = missing_properties(found, columns, maps_unsigned_);
   if (properties.empty() && is_typed(index)) return;
-  const std::string body =
-      fmt::format(R"({{"_meta":{},"properties":{}}})", marked_meta(found["_meta"]), properties.empty() ? "{}" : properties);
+  const std::string body = marked_mapping(found["_meta"], properties);
   cached_.erase(index);
   const auto reason = put_mapping(index, body);
   if (!reason) return;

@@ -30,8 +30,8 @@ class TypedIndexes {
   // True if the sink maps the members of a JSON value in the index.
   [[nodiscard]] bool has_json(const std::string& index) { return load(index).has_json; }
   [[nodiscard]] std::int64_t field_limit(const std::string& index);
-  // Does nothing if the server rejects one of the fields.
-  void try_to_map(const std::string& index, const std::string& properties);
+  // Returns the reason, and maps nothing, if the server rejects one of the fields.
+  std::optional<std::string> try_to_map(const std::string& index, const std::string& properties);
   // Makes the index typed, and maps the columns that it lacks. Throws RecordError if the server rejects a column.
   void extend(const std::string& index, std::span<const TableColumn> columns);
   // The `replaced` columns are about to lose their mappings.

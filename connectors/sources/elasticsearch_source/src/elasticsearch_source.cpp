@@ -1,91 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads each shard in the order of its writes. docs/adr/0109-bookmarks.md says why no timestamp is used.
+// Reads each shard in the order of its writes. docs/adr/0109-bookmarks.md says why no timestamp is used, and how a one-off read ends.
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <deque>
+#include <limits>
+#include <map>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
-#include <sluice/http/api.hpp>
 #include <sluice/paging/json_response.hpp>
 #include <sluice/paging/source.hpp>
 #include <sluice/plugin.hpp>
+
+#include "cluster.hpp"
+#include "connectors/lib/documents/index_headers.hpp"
+#include "rows.hpp"
 
 namespace sluice::elasticsearch_source {
 namespace {
 
 constexpr Code kCodes[] = {
+    {"elasticsearch.incomplete_read", CodeKind::kConflict, "A one-off job may have missed documents. Run it again."},
     {"elasticsearch.incomplete_result", CodeKind::kRetry, "A shard could not be read completely. The source keeps its position."},
-    {"elasticsearch.no_index", CodeKind::kNotFound, "No open index matches `index` yet."}};
+    {"elasticsearch.no_index", CodeKind::kNotFound, "No open index matches `index` yet."},
+    {"elasticsearch.no_sequence_numbers", CodeKind::kInvalidInput,
+     "The index has index.disable_sequence_numbers, which is the default for time series data streams since Elasticsearch 9.4."},
+    {"elasticsearch.shared_id", CodeKind::kConflict, "Two indexes have a document with the same ID, and one row replaces the other."},
+    {"elasticsearch.updated", CodeKind::kConflict, "A document was updated, but without `rows` it does not replace its earlier version."}};
 
-// A closed index in an alias or a list would otherwise fail the request.
-constexpr std::pair kSkipClosed{"ignore_unavailable", "true"};
+// An entry of the position. It changes with an empty page, because an empty page with the same position means that the source is idle.
+constexpr const char* kStepEntry = "step";
+constexpr std::int64_t kNoEnd = std::numeric_limits<std::int64_t>::max();
+// A one-off job reads this many rounds before the tails. The second one keeps them short.
+constexpr int kOneOffRounds = 2;
+// The tails may have this many pages more than the rounds.
+constexpr std::int64_t kSpareTailPages = 100;
 
-struct Settings : HttpApiSettings {
-  std::string index;
-  std::string query;
-  Secret api_key;
-  std::uint32_t page_size = 0;
-  Duration poll_interval{};
-
-  static void bind(Binding<Settings>& b) {  // NOLINT(bugprone-derived-method-shadowing-base-method)
-    using namespace std::chrono_literals;
-    bind_api(b);
-    b.required("index", &Settings::index, {1, 2048}, "Index, alias or data stream. Wildcards and commas select several.");
-    b.optional("query", &Settings::query, R"({"match_all":{}})", "A clause of the query DSL that selects the documents.");
-    b.optional("api_key", &Settings::api_key, Secret(), "Elasticsearch API key, in its Base64 `encoded` form.");
-    b.optional("page_size", &Settings::page_size, 1000, {2, 10'000}, "Maximum documents per request.");
-    b.optional("poll_interval", &Settings::poll_interval, 5s, {10ms, 24h}, "Wait after all shards have been read.");
-    b.normalize([](Settings& settings) {
-      require_several_requests(settings.max_requests_per_second);
-      settings.validate_credentials("api_key", settings.api_key);
-      if (!settings.api_key.empty()) settings.headers["Authorization"] = Secret("ApiKey " + std::string(settings.api_key.reveal()));
-      try {
-        JsonDocument document;
-        (void)document.parse(settings.query);
-      } catch (const RecordError& error) {
-        throw ConfigError("/query", error.what());
-      }
-    });
-  }
-};
-
-struct Shard {
-  std::string index;
-  std::string preference;  // restricts a search to this shard
-  std::string name;        // of its offset, which is the first unread sequence number
-  std::int64_t end = 0;    // every copy has stored all writes below this number
-};
-
-[[noreturn]] void throw_incomplete(const std::string& text, const char* hint = "if it lasts, check the cluster's health") {
-  throw ConnectorError("elasticsearch.incomplete_result", text, {.hint = hint});
-}
-
-// These failures come with status 200.
-void require_complete(const JsonResponse& response) {
-  const JsonValue body = response.json();
-  if (body["timed_out"].as_bool() == true || body["terminated_early"].as_bool() == true)
-    throw_incomplete("the server ended a search early");
-  if (require_int64(body["_shards"], "failed") == 0) return;
-  std::string text = "a shard failed: ";
-  body["_shards"].append_json(text);
-  throw_incomplete(text);
-}
-
-Shard shard_of(JsonValue stats, const std::string& index, const std::string& number) {
-  for (const JsonValue copy : stats["indices"][index]["shards"][number]) {
-    if (copy["routing"]["primary"].as_bool() != true || copy["routing"]["state"].text() == "INITIALIZING") continue;
-    // With OpenSearch's segment replication, a refresh does not reach the replicas. A restore starts a new history.
-    return {.index = index,
-            .preference = "_shards:" + number + (copy["segments"]["segment_replication"].exists() ? "|_primary" : ""),
-            .name = require_text(stats["indices"][index], "uuid") + '/' + number + '/' +
-                    require_text(copy["commit"]["user_data"], "history_uuid"),
-            .end = require_int64(copy["seq_no"], "global_checkpoint") + 1};
-  }
-  throw_incomplete("shard " + number + " of the index " + index + " is unavailable");
+bool is_update(JsonValue hit) {
+  return hit["_version"].as_int64().value_or(1) > 1;
 }
 
 class ElasticsearchSource final : public PagedSource {
@@ -94,121 +47,174 @@ class ElasticsearchSource final : public PagedSource {
   static constexpr Descriptor kDescriptor{.id = "elasticsearch_source", .summary = "Reads Elasticsearch or OpenSearch indexes"};
 
   ElasticsearchSource(const Settings& settings, Context& context)
-      : PagedSource(context, {.poll_interval = settings.poll_interval, .bookmarks = true}), settings_(settings), api_(settings, context) {}
+      : PagedSource(context, {.poll_interval = settings.poll_interval, .bookmarks = true}),
+        settings_(settings),
+        cluster_(settings_, context),
+        rounds_left_(context.is_one_off() ? kOneOffRounds : 0) {}
 
  protected:
   void connect() override {
     check_connectivity(context(), settings_.connect.policy(), [this] {
-      (void)list_shards({});
-      search({.index = "-", .preference = "_local", .name = {}}, 0, 0, /*with_source=*/false);
+      cluster_.probe();
+      if (settings_.rows) rows_.set_mappings(cluster_.mappings());
     });
   }
 
   Page fetch(const PageRequest& request) override {
-    Offsets offsets = offsets_from_token(request.page_token);
-    std::deque<Shard> unread = std::exchange(unread_, {});  // a failure starts a new round
-    if (unread.empty()) {
-      std::tie(offsets, unread) = list_shards(offsets);
-      if (!unread.empty()) require_complete(api_.post_json(url_encode(settings_.index) + "/_refresh", "", {kSkipClosed}));
-    }
+    Offsets position = offsets_from_token(request.page_token);
+    const std::int64_t step = position.contains(kStepEntry) ? position.extract(kStepEntry).mapped() : 0;
     Page page;
-    if (!unread.empty()) {
-      const Shard& shard = unread.front();
-      std::int64_t reached = offsets[shard.name];
-      page.items = read(shard, reached, shard.end);
-      // An index that was closed during this round also has no hits, so an empty range is passed only the second time.
-      offsets[shard.name] =
-          page.items.empty() ? std::clamp(std::exchange(empty_until_[shard.name], reached), offsets[shard.name], reached) : reached;
-      if (!page.items.empty()) empty_until_.erase(shard.name);
-      if (reached == shard.end) unread.pop_front();
+    if (rounds_left_ == 0 && !tails_.empty()) {
+      page.items = read_tail(position);
+    } else {
+      page.items = read_round(position);
     }
-    page.next_token = offsets_to_token(offsets);
-    page.caught_up = unread.empty();
-    unread_ = std::move(unread);
+    page.caught_up = unread_.empty() && tails_.empty();
+    if (page.items.empty() && !page.caught_up) position[kStepEntry] = step == 1 ? 2 : 1;
+    page.next_token = offsets_to_token(position);
     return page;
   }
 
  private:
-  // Returns the offsets of the indexes that still exist, and the shards with unread writes. The statistics alone omit unavailable shards.
-  std::pair<Offsets, std::deque<Shard>> list_shards(const Offsets& stored) {
-    const std::string path = url_encode(settings_.index);
-    const JsonResponse indexes = api_.get_json(path + "/_settings/index.uuid,index.number_of_shards,index.verified_before_close",
-                                               {{"expand_wildcards", "open,closed"}});
-    const JsonResponse stats = api_.get_json(path + "/_stats/segments", {{"level", "shards"}, kSkipClosed});
-    Offsets offsets;
-    std::deque<Shard> unread;
-    for (const JsonValue index : indexes.json()) {
-      const JsonValue about = index["settings"]["index"];
-      const std::string uuid = require_text(about, "uuid");
-      for (auto at = stored.lower_bound(uuid); at != stored.end() && at->first.starts_with(uuid); ++at) offsets.insert(*at);
-      if (about["verified_before_close"].text() == "true") continue;
-      for (int number = 0; std::to_string(number) != require_text(about, "number_of_shards"); ++number) {
-        Shard shard = shard_of(stats.json(), std::string(index.key()), std::to_string(number));
-        if (offsets[shard.name] < shard.end) unread.push_back(std::move(shard));
-      }
-    }
-    if (offsets.empty()) {
-      context().set_condition(
-          {.code = "elasticsearch.no_index", .severity = Severity::kInfo, .text = "no open index matches " + settings_.index});
-    } else {
-      context().clear_condition("elasticsearch.no_index");
-    }
-    return {std::move(offsets), std::move(unread)};
-  }
+  // The writes to a shard after the rounds of a one-off job.
+  struct Tail {
+    Shard shard;
+    std::int64_t next = 0;
+  };
 
-  // Returns the next documents below `end`, and moves `offset` past them.
-  std::vector<Item> read(const Shard& shard, std::int64_t& offset, std::int64_t end, bool is_retry = false) {
+  // Reads the next page of the writes that existed when the round began.
+  std::vector<Item> read_round(Offsets& position) {
+    std::deque<Shard> unread = std::exchange(unread_, {});  // a failure starts a new round
+    if (unread.empty()) unread = begin_round(position);
     std::vector<Item> items;
-    try {
-      items = search(shard, offset, end, /*with_source=*/true);
-    } catch (const ConnectorError& error) {
-      if (error.outcome().code != "http.invalid_response") throw;
-      // The response is too large, or a document is not strict JSON. Halving the range isolates that document.
-      items = search(shard, offset, end, /*with_source=*/false);
-      if (!items.empty() && number_of(items.front()) != number_of(items.back())) {
-        return read(shard, offset, std::max(number_of(items[items.size() / 2]), number_of(items.front()) + 1));
-      }
-      if (!is_retry) return read(shard, offset, end, /*is_retry=*/true);
-      for (Item& item : items) item.problem = "the document cannot be read: " + error.outcome().text + "; " + error.outcome().hint;
+    if (!unread.empty()) {
+      const Shard& shard = unread.front();
+      const std::int64_t from = position[shard.name];
+      const Hits hits = cluster_.read(shard, from, shard.end, rows_.date_fields(shard.index));
+      items = to_items(shard, hits, position);
+      // An index that was closed during this round also has no hits, so an empty range is passed only the second time.
+      position[shard.name] = items.empty() ? std::clamp(std::exchange(empty_until_[shard.name], hits.end), from, hits.end) : hits.end;
+      if (!items.empty()) empty_until_.erase(shard.name);
+      if (rounds_left_ > 0) tails_[shard.name] = {.shard = shard, .next = position[shard.name]};
+      ++tail_pages_left_;
+      if (hits.end == shard.end) unread.pop_front();
     }
-    if (items.size() == settings_.page_size) {
-      // The documents of a shrunk index share numbers, so the last number may continue on the next page.
-      end = number_of(items.back());
-      std::erase_if(items, [&](const Item& item) { return number_of(item) == end; });
-      if (items.empty()) throw_incomplete("a whole page of " + shard.index + " has one sequence number", "raise `page_size`");
-    }
-    offset = end;
+    if (unread.empty() && rounds_left_ > 0) --rounds_left_;
+    unread_ = std::move(unread);
     return items;
   }
 
-  // It searches through the configured name, so that the filter of an alias applies.
-  std::vector<Item> search(const Shard& shard, std::int64_t from, std::int64_t end, bool with_source) {
-    const std::string body =
-        R"({"sort":[{"_seq_no":{"unmapped_type":"long"}}],"seq_no_primary_term":true,"track_total_hits":false,"size":)" +
-        std::to_string(settings_.page_size) + (with_source ? "" : R"(,"_source":false)") +
-        R"(,"query":{"bool":{"filter":[{"term":{"_index":)" + quote_json(shard.index) + R"(}},{"range":{"_seq_no":{"gte":)" +
-        std::to_string(from) + R"(,"lt":)" + std::to_string(end) + "}}}," + settings_.query + "]}}}";
-    const JsonResponse response =
-        api_.post_json(url_encode(settings_.index) + "/_search", body,
-                       {{"preference", shard.preference}, {"allow_partial_search_results", "false"}, kSkipClosed});
-    require_complete(response);
+  // Returns the shards with unread writes, and drops the offsets of the indexes that no longer exist.
+  std::deque<Shard> begin_round(Offsets& position) {
+    const Indexes indexes = cluster_.list();
+    std::erase_if(position, [&](const auto& entry) {
+      return !entry.first.starts_with(kLearntColumnPrefix) &&
+             std::ranges::none_of(indexes.uuids, [&](const std::string& uuid) { return entry.first.starts_with(uuid); });
+    });
+    report_missing_indexes(indexes);
+    has_several_indexes_ = indexes.open > 1;
+    std::deque<Shard> unread;
+    for (const Shard& shard : indexes.shards) {
+      if (position[shard.name] < shard.end) unread.push_back(shard);
+    }
+    read_before_ = position;
+    if (unread.empty()) return unread;
+    cluster_.refresh();
+    if (settings_.rows) rows_.set_mappings(cluster_.mappings());
+    return unread;
+  }
+
+  // An update moves an unread document beyond the end of its round. Searches without an end follow it until one has a short page.
+  // The offset stays, because writes beyond the global checkpoint become visible out of order. New documents wait for the next run.
+  std::vector<Item> read_tail(Offsets& position) {
+    Tail& tail = tails_.begin()->second;
+    Hits hits = cluster_.read(tail.shard, tail.next, kNoEnd, rows_.date_fields(tail.shard.index));
+    std::erase_if(hits.list, [](JsonValue hit) { return !is_update(hit); });
+    std::vector<Item> items = to_items(tail.shard, hits, position);
+    tail.next = hits.end;
+    const bool gives_up = hits.end != kNoEnd && --tail_pages_left_ < 0;
+    if (gives_up) report_incomplete(tail.shard.index, "is written faster than it is read, so updated documents may be missing");
+    if (gives_up || hits.end == kNoEnd) tails_.erase(tails_.begin());
+    return items;
+  }
+
+  std::vector<Item> to_items(const Shard& shard, const Hits& hits, Offsets& position) {
+    if (settings_.check_keys && !hits.list.empty()) settings_.rows ? check_shared_ids(shard, hits) : check_updates(shard, hits);
+    if (settings_.rows) rows_.plan(hits.list, position);
     std::vector<Item> items;
-    for (const JsonValue hit : require_array(response.json()["hits"], "hits")) {
-      Item item{.cursor = Cursor::number(require_int64(hit, "_seq_no")), .key = require_text(hit, "_id"), .format = Format::kJson};
-      item.headers = {{"elasticsearch.index", shard.index}};
-      (hit["_source"].exists() ? hit["_source"] : hit).append_json(item.payload);
-      if (!hit["_source"].exists()) item.problem = "the mapping of " + shard.index + " disables _source, so the document cannot be read";
+    for (const JsonValue hit : hits.list) {
+      Item item{.cursor = Cursor::number(sequence_number(hit)), .format = Format::kJson};
+      item.key = (settings_.index_in_key ? shard.index + '/' : "") + require_text(hit, "_id");
+      item.headers.emplace_back(documents::kIndexHeader, shard.index);
+      if (!hit["_source"].exists()) {
+        hit.append_json(item.payload);
+        item.problem = hits.problem;
+        if (item.problem.empty()) item.problem = "the mapping of " + shard.index + " disables _source, so the document cannot be read";
+      } else if (settings_.rows) {
+        rows_.convert(shard.index, hit, item);
+      } else {
+        hit["_source"].append_json(item.payload);
+        if (hit["_routing"].exists()) item.headers.emplace_back(documents::kRoutingHeader, hit["_routing"].text());
+      }
       items.push_back(std::move(item));
     }
     return items;
   }
 
-  static std::int64_t number_of(const Item& item) { return item.cursor ? item.cursor->value() : 0; }
+  void check_shared_ids(const Shard& shard, const Hits& hits) {
+    constexpr const char* kCode = "elasticsearch.shared_id";
+    if (settings_.index_in_key || !has_several_indexes_ || context().lasting_condition(kCode).is_open()) return;
+    const auto shared = cluster_.find_shared_id(shard.index, hits.list);
+    if (!shared) return;
+    context().raise_condition({.code = kCode,
+                               .text = "the indexes " + shard.index + " and " + shared->other_index + " both have the ID " + shared->id +
+                                       ", so one row replaces the other",
+                               .hint = "Set `index_in_key = true`, and read the indexes into a new table. "
+                                       "If the documents are versions of one row, set `check_keys = false`."});
+  }
 
-  Settings settings_;
-  HttpApi api_;
+  // In a shard's first round, no earlier version has been sent.
+  void check_updates(const Shard& shard, const Hits& hits) {
+    constexpr const char* kCode = "elasticsearch.updated";
+    const auto updated = std::ranges::find_if(hits.list, is_update);
+    if (updated == hits.list.end() || read_before_[shard.name] == 0 || context().lasting_condition(kCode).is_open()) return;
+    context().raise_condition({.code = kCode,
+                               .text = "the document " + require_text(*updated, "_id") + " of " + shard.index +
+                                       " was updated, but the sink adds it as a further row, or keeps the fields that were removed",
+                               .hint = "Set `rows = true`, which is the default of edition 4, and read the index into a new table. "
+                                       "To keep these records, set `rows = false`."});
+  }
+
+  void report_missing_indexes(const Indexes& indexes) {
+    constexpr const char* kCode = "elasticsearch.no_index";
+    std::erase_if(tails_, [&](const auto& entry) {
+      const bool is_gone = std::ranges::count(indexes.shards, entry.first, &Shard::name) == 0;
+      if (is_gone) report_incomplete(entry.second.shard.index, "was closed, deleted or restored during the read");
+      return is_gone;
+    });
+    if (indexes.open > 0) return context().clear_condition(kCode);
+    context().set_condition({.code = kCode,
+                             .severity = context().is_one_off() ? Severity::kWarning : Severity::kInfo,
+                             .text = "no open index matches " + settings_.index,
+                             .hint = "Check the spelling of `index`, and the login's privileges."});
+  }
+
+  void report_incomplete(const std::string& index, const char* reason) {
+    context().set_condition(
+        {.code = "elasticsearch.incomplete_read", .subject = index, .text = "the index " + index + ' ' + reason, .hint = "Run it again."});
+  }
+
+  const Settings settings_;
+  Cluster cluster_;
+  Rows rows_{settings_};
   std::deque<Shard> unread_;  // in this round
+  Offsets read_before_;       // when this round began
   Offsets empty_until_;
+  bool has_several_indexes_ = false;
+  // Only in a one-off job.
+  int rounds_left_;
+  std::map<std::string, Tail> tails_;  // by the shard's name
+  std::int64_t tail_pages_left_ = kSpareTailPages;
 };
 
 }  // namespace

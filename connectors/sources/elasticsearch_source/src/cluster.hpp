@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include <sluice/http/api.hpp>
+
+#include "settings.hpp"
+
+namespace sluice::elasticsearch_source {
+
+struct Shard {
+  std::string index = {};
+  std::string preference = {};  // restricts a search to this shard
+  std::string name = {};        // of its offset, which is the first unread sequence number
+  std::int64_t end = 0;         // every copy has stored all writes below this number
+};
+
+// The indexes that the setting `index` selects.
+struct Indexes {
+  std::vector<std::string> uuids = {};  // including those of closed indexes
+  std::size_t open = 0;
+  std::vector<Shard> shards = {};
+};
+
+// Documents of one shard, in the order of their writes.
+struct Hits {
+  JsonResponse response;             // owns the documents
+  std::vector<JsonValue> list = {};  // the members of `hits.hits`
+  std::string problem = {};          // why they have no `_source`
+  std::int64_t end = 0;              // the sequence number at which the next page starts
+};
+
+struct SharedId {
+  std::string id;
+  std::string other_index;
+};
+
+// The requests of the source. They go through the configured name, so that the filter of an alias applies.
+class Cluster {
+ public:
+  Cluster(const Settings& settings, Context& context) : settings_(settings), api_(settings, context) {}
+
+  // Checks the query and the login.
+  void probe();
+  // Throws ConnectorError if a shard is unavailable, and FatalError if an index has no sequence numbers.
+  [[nodiscard]] Indexes list();
+  void refresh();
+  [[nodiscard]] JsonResponse mappings();
+  // Returns a page of the documents in [from, end). Each has the values of the date fields `dates` as RFC 3339 in `fields`.
+  [[nodiscard]] Hits read(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates);
+  // Returns an ID of these documents of `index` that another selected index has too.
+  [[nodiscard]] std::optional<SharedId> find_shared_id(const std::string& index, std::span<const JsonValue> hits);
+
+ private:
+  [[nodiscard]] Hits read_readable(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates,
+                                   bool is_retry);
+  [[nodiscard]] Hits search(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates, bool with_source);
+
+  const Settings& settings_;
+  HttpApi api_;
+};
+
+[[nodiscard]] std::int64_t sequence_number(JsonValue hit);
+
+}  // namespace sluice::elasticsearch_source

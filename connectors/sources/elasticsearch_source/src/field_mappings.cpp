@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "field_mappings.hpp"
+
+#include <map>
+#include <string_view>
+#include <vector>
+
+#include <sluice/json_writer.hpp>
+
+#include "connectors/lib/documents/index_headers.hpp"
+
+namespace sluice::elasticsearch_source {
+namespace {
+
+using Members = std::map<std::string_view, std::vector<JsonValue>>;  // the values of each name
+
+// Looks through arrays, which have no mapping of their own.
+void collect_members(JsonValue value, Members& members) {
+  for (const JsonValue part : value) {
+    if (value.kind() == JsonKind::kArray) {
+      collect_members(part, members);
+    } else if (!part.is_null()) {
+      members[part.key()].push_back(part);
+    }
+  }
+}
+
+void write_properties(JsonValue parent, const std::vector<JsonValue>& objects, JsonWriter& json) {
+  Members members;
+  for (const JsonValue object : objects) collect_members(object, members);
+  json.begin_object();
+  for (const auto& [name, values] : members) {
+    const JsonValue field = documents::find_field(parent, name);
+    if (!field.exists()) {
+      // This mapping accepts any value. An index that maps new fields lacks one only until it gets a value.
+      const bool is_ignored = parent["dynamic"].text() == "false" || parent["enabled"].as_bool() == false;
+      if (is_ignored) json.key(name).raw(R"({"type":"object","enabled":false})");
+      continue;
+    }
+    json.key(name).begin_object();
+    for (const JsonValue option : field) {
+      if (option.key() == "properties") {
+        write_properties(field, values, json.key("properties"));
+      } else if (option.key() != "meta") {  // it may say that elasticsearch_sink converts the field's values
+        json.key(option.key()).value(option);
+      }
+    }
+    json.end_object();
+  }
+  json.end_object();
+}
+
+}  // namespace
+
+std::string field_mappings(JsonValue mapping, JsonValue source) {
+  std::string properties;
+  JsonWriter json(properties);
+  write_properties(mapping, {source}, json);
+  return properties;
+}
+
+}  // namespace sluice::elasticsearch_source
