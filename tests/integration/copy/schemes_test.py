@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sluice copy` to a user's Python sink that declares URL schemes."""
+"""`sluice copy` to a user's Python sink that declares URL schemes, and from the bundled queues."""
 import json
 import subprocess
 from pathlib import Path
 
 from tests.integration.copy.copy_case import SHOP, CopyCase
-from tests.support.command_line import PROGRAM, main
+from tests.support.command_line import BUILD, PROGRAM, main
+from tests.support.daemon import Daemon
+from tests.support.kafka_listener import LISTENER, bootstrap, kcat
+from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
 PLUGINS = Path(__file__).parent / "plugins"
@@ -84,7 +87,7 @@ class Schemes(CopyCase):
                 self.assertIn(text, error)
                 self.assertNotIn("sesame", error)
         self.assertIn("without braces", self.refusal("orders.csv", URL, "--table", "{topic}", code=2))
-        self.assertIn("a source's URL", self.refusal(URL, SHOP, code=2))
+        self.assertIn("no installed source declares ledger://", self.refusal(URL, SHOP, code=2))
 
     def test_bad_declarations_are_named(self):
         text = (PLUGINS / "ledger.py").read_text()
@@ -92,6 +95,20 @@ class Schemes(CopyCase):
         self.assertIn("ledger and other each declare", self.refusal("orders.csv", "books://127.0.0.1", code=2))
         self.write("plugins/ledger.py", text.replace('"{password}"', '"pin={password}"'))
         self.assertIn("must be the whole value", self.refusal("orders.csv", URL, code=2))
+
+
+class Sources(CopyCase):
+    def test_a_kafka_topic_fills_a_table(self):
+        server = bootstrap(self.enterContext(Daemon(BUILD, settings=LISTENER)).start())
+        kcat(server, "-P", "-t", "events", stdin="".join(json.dumps(row) + "\n" for row in ROWS).encode())
+        arguments = f"kafka://{server}", SHOP, "--table", "orders"
+        self.assertIn("topic_pattern", self.refusal(*arguments))
+        self.assertEqual(self.copy(*arguments, "--source-option", 'topics=["events"]')["rows"], 2)
+        self.assertEqual(self.sql("SELECT zip FROM orders ORDER BY id").split(), ["007", "010"])
+
+    def test_a_queue_that_drops_what_was_read_is_refused(self):
+        for scheme in "mqtt", "nats", "redis":
+            self.assertIn("a failed copy would lose them", self.refusal(f"{scheme}://127.0.0.1:{reserve_port()}", SHOP, "--table", "t", code=2))
 
 
 if __name__ == "__main__":

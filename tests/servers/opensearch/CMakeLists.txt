@@ -4,6 +4,8 @@ sluice_python_test(OpenSearch.typed_indexes typed_indexes_test.py PYTHON /usr/bi
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(OpenSearch.source source_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+sluice_python_test(OpenSearch.rows rows_test.py PYTHON /usr/bin/python3
+  WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 
 # sluice_elasticsearch_test(NAME FILE ARGUMENT...): a test of OpenSearch, on Elasticsearch itself.
 function(sluice_elasticsearch_test name file)
@@ -14,4 +16,5 @@ endfunction()
 sluice_elasticsearch_test(catalogue ../catalogue_test.py opensearch poison mirrors_postgres tls)
 sluice_elasticsearch_test(conformance ../mirror_conformance/conformance_test.py opensearch --source postgres)
 sluice_elasticsearch_test(source source_test.py)
+sluice_elasticsearch_test(rows rows_test.py)
 sluice_elasticsearch_test(copy ../copy/destinations_test.py OpenSearch)

@@ -16,7 +16,8 @@
 namespace sluice::app {
 
 struct CopyAddress {
-  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kSqlite, kDeclared };
+  // A kPlugin is a source with a declared URL. Like files, it fills one table, but it has no plan.
+  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kSqlite, kDeclared, kPlugin };
 
   Kind kind = Kind::kLocal;
   std::string shown{};                    // the address without its password
@@ -26,12 +27,13 @@ struct CopyAddress {
   std::optional<std::string> password{};  // from the URL; the caller puts it into `password_variable`
   std::string password_variable{};
   std::string database{};  // of a SQL server; empty if only libpq knows it
-  std::string scheme{};    // with `url`, of a kDeclared address, which a UrlSink interprets
+  std::string scheme{};    // with `url`, of a kDeclared or kPlugin address, which a UrlConnector interprets
   config::ServerUrl url{};
   bool is_spooled = false;  // a kLocal source; see spooled_input.hpp
 
   [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql || kind == Kind::kSqlite; }
   [[nodiscard]] bool is_declared() const { return kind == Kind::kDeclared; }
+  [[nodiscard]] bool is_plugin() const { return kind == Kind::kPlugin; }
   [[nodiscard]] bool is_database() const { return is_sql() || is_declared(); }
 };
 

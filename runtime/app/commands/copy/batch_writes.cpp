@@ -231,7 +231,7 @@ class BatchWrites final : public Publication {
   Result<void> check_complete(const CopyOutcome& outcome) {
     SLUICE_CHECK(state_.check_input_unchanged("Copy it again with --replace."));
     const std::string& key_field = job_.sink.declaration.url.key_field;
-    const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends;
+    const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends && !job_.reader.sends_rows();
     if (!state_.resumes && !outcome.has_started_over && !may_merge_rows && !move_.has_schema()) return {};
     if (!job_.destination.is_database()) {
       SLUICE_TRY(const bool is_checked, endpoints_.check_files(outcome.rows));
@@ -248,6 +248,11 @@ class BatchWrites final : public Publication {
       const auto read = outcome.tables.find(table.source);
       const std::uint64_t copied = !job_.source.is_database() ? outcome.rows : read != outcome.tables.end() ? read->second : 0;
       if (table.rows == copied || (attempt_.appends && table.rows > copied)) continue;
+      if (job_.reader.sends_rows() && table.rows < copied) {
+        state_.warnings.push_back(fmt::format("table {} has {}, but {} were copied; the others were sent twice, or deleted during the copy",
+                                              table.name, counted_noun(table.rows, "row"), copied));
+        continue;
+      }
       std::string hint = "The table was changed while the copy was interrupted.";
       if (may_merge_rows) hint = fmt::format("Several rows have the same {}, or the table was changed during the copy.", key_field);
       hint += job_.can_replace() ? " Copy it again with --fresh --replace." : " Drop it, and copy it again.";

@@ -65,7 +65,7 @@ Result<void> check_copy_arguments(const CopyJob& job) {
   if (options.append && !job.can_append())
     return fail(Errc::kInvalidArgument, "--append applies only to files; a copied table must be empty, or be replaced with --replace");
   if (job.destination.is_database()) {
-    if (job.source.is_database() && !options.format.empty())
+    if ((job.source.is_database() || job.source.is_plugin()) && !options.format.empty())
       return fail(Errc::kInvalidArgument, "--format applies only to files; leave it out for a copy between databases");
     return {};
   }
@@ -131,7 +131,7 @@ JobEnd file_source_end(const CopyJob& job) {
 }
 
 bool reads_json_lines(const CopyJob& job) {
-  if (job.source.is_database()) return false;
+  if (job.source.is_database() || job.source.is_plugin()) return false;
   if (config::has_settings(job.given_source, {{"format", json::array{"csv", "parquet", "avro"}}})) return false;
   if (job.destination.is_database() && !job.options.format.empty()) return job.options.format == "jsonl";
   const std::string name = fs::path(job.source.path).filename().string();
@@ -149,13 +149,21 @@ JobEnd database_sink_end(const CopyJob& job) {
   return end;
 }
 
-Result<JobEnd> declared_sink_end(const CopyJob& job) {
-  for (const std::string& assignment : job.options.destination_settings) {
-    if (const std::string key = assignment.substr(0, assignment.find('=')); job.sink.holds_address(job.destination.scheme, key))
-      return fail(Errc::kInvalidArgument, fmt::format("write `{}` as the {}:// URL", key, job.destination.scheme));
+Result<JobEnd> declared_end(const UrlConnector& connector, const CopyAddress& address, const std::vector<std::string>& assignments,
+                            const std::string& table) {
+  for (const std::string& assignment : assignments) {
+    if (const std::string key = assignment.substr(0, assignment.find('=')); connector.holds_address(address.scheme, key))
+      return fail(Errc::kInvalidArgument, fmt::format("write `{}` as the {}:// URL", key, address.scheme));
   }
-  SLUICE_TRY(json::object settings, job.sink.settings_for(job.destination, job.table));
-  return JobEnd{.plugin = job.sink.plugin, .plugin_config = std::move(settings)};
+  SLUICE_TRY(json::object settings, connector.settings_for(address, table));
+  return JobEnd{.plugin = connector.plugin, .plugin_config = std::move(settings)};
+}
+
+Result<JobEnd> source_end(const CopyJob& job) {
+  if (!job.source.is_plugin()) return job.source.is_database() ? database_source_end(job) : file_source_end(job);
+  // The table's name may be a placeholder, or the name of an exported file.
+  const std::string table = job.options.tables.size() == 1 ? job.options.tables.front() : "";
+  return declared_end(job.reader, job.source, job.options.source_settings, table);
 }
 
 // The transform that rejects each row with this field.
@@ -168,11 +176,11 @@ json::object key_field_guard(const std::string& field) {
 }
 
 // Replaces each secret value with a reference to a variable, such as SLUICE_SOURCE_TLS_KEY_PASSWORD.
-void extract_copy_secrets(std::vector<std::string>& assignments, std::string_view prefix, const UrlSink& sink,
+void extract_copy_secrets(std::vector<std::string>& assignments, std::string_view prefix, const UrlConnector& connector,
                           config::Environment& secrets) {
   for (std::string& assignment : assignments) {
     const std::string key = assignment.substr(0, assignment.find('='));
-    const bool is_secret = is_secret_name(key) || key == "proxy" || key == "aws.external_id" || sink.is_secret(key);
+    const bool is_secret = is_secret_name(key) || key == "proxy" || key == "aws.external_id" || connector.is_secret(key);
     if (!is_secret || key == assignment || assignment.contains("${env:") || assignment.contains("${file:")) continue;
     std::string variable(prefix);
     for (const unsigned char c : key) variable += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
@@ -205,7 +213,7 @@ Result<void> apply_copy_settings(const std::vector<std::string>& assignments, js
 void add_released_settings(const CopyJob& job, const CopyAttempt& attempt, JobRequest& request) {
   json::object& source = request.source.plugin_config;
   json::object& sink = request.sink.plugin_config;
-  if (!job.source.is_database() && !job.reads_sqlite) {
+  if (job.reads_files()) {
     if (source["format"].is_null()) source["format"] = "auto";
     if (source["format"] == "auto" || source["format"] == "csv") {
       json::value& csv = source["csv"];
@@ -233,11 +241,7 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
                 fmt::format("{} is read once, so it cannot have --follow, --save or further sources", spooled->shown));
   SLUICE_TRY(job.source, spooled ? Result<CopyAddress>(*spooled) : parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
   if (is_mongodb(job.source)) SLUICE_CHECK(check_mongodb_source(job));
-  if (job.source.is_declared() && !is_mongodb(job.source))
-    return fail(
-        Error(Errc::kInvalidArgument,
-              "a source's URL must start with postgres://, mysql://, mongodb://, s3:// or http(s)://; `sluice init` connects other systems")
-            .with("argument", "SOURCE"));
+  if (job.source.is_declared() && !is_mongodb(job.source)) job.source.kind = AddressKind::kPlugin;
   SLUICE_TRY(job.destination, job.writes_standard_output() ? Result<CopyAddress>(standard_output_address())
                                                            : parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
   job.destination = as_sqlite_address(job.destination);
@@ -250,6 +254,29 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
     job.paths.push_back(further.path);
   }
   return {};
+}
+
+Result<void> find_declared_connectors(CopyJob& job) {
+  const auto find = [&](const CopyAddress& address, config::ConnectorType type, const char* role) {
+    Result<UrlConnector> found = find_url_connector(*job.make_catalog(), address.scheme, type);
+    if (!found) found.error().with("argument", role);
+    return found;
+  };
+  if (job.source.is_plugin()) {
+    SLUICE_TRY(job.reader, find(job.source, config::ConnectorType::kSource, "SOURCE"));
+  }
+  if (job.destination.is_declared()) {
+    SLUICE_TRY(job.sink, find(job.destination, config::ConnectorType::kSink, "DESTINATION"));
+  }
+  // A copy that starts over discards the records in its work directory.
+  const config::JobDeclaration& source = job.reader.declaration;
+  const char* const obstacle = source.acknowledges ? "removes the messages that it has read, so a failed copy would lose them"
+                               : !source.topics.empty() || source.produces == config::RecordKind::kChanges
+                                   ? "does not send the rows of one table"
+                                   : nullptr;
+  if (obstacle == nullptr) return {};
+  return fail(Error(Errc::kInvalidArgument, fmt::format("{} {}; create a job with `sluice init`", job.reader.plugin, obstacle))
+                  .with("argument", "SOURCE"));
 }
 
 }  // namespace
@@ -337,29 +364,23 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   job.options.fresh = options.fresh && !options.finish;
   if (options.with_schema) job.options.type_rules = std::exchange(job.options.types, {});
   SLUICE_CHECK(parse_copy_addresses(job, environment));
-  if (job.destination.is_declared()) {
-    auto found = find_url_sink(*job.make_catalog(), job.destination.scheme);
-    if (!found) found.error().with("argument", "DESTINATION");
-    SLUICE_TRY(job.sink, std::move(found));
-  }
+  SLUICE_CHECK(find_declared_connectors(job));
   for (const CopyAddress* address : {&job.source, &job.destination}) {
     if (address->password) job.secrets[address->password_variable] = *address->password;
   }
-  extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", {}, job.secrets);
+  extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", job.reader, job.secrets);
   extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.sink, job.secrets);
   SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.given_source));
   SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.given_sink));
   SLUICE_CHECK(choose_export(job));
   if (!job.source.is_database() && job.table.empty()) SLUICE_CHECK(choose_copy_table(job));
   SLUICE_CHECK(check_copy_arguments(job));
-  job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
-                 .topic = "copy/records",
-                 .plugin_path = options.plugin_path,
-                 .edition = config::kNewestEdition};
+  job.request = {.topic = "copy/records", .plugin_path = options.plugin_path, .edition = config::kNewestEdition};
+  SLUICE_TRY(job.request.source, source_end(job));
   if (const auto given = environment.find(kEditionVariable); given != environment.end())
     std::from_chars(given->second.data(), given->second.data() + given->second.size(), job.request.edition);
   if (job.destination.is_declared()) {
-    SLUICE_TRY(job.request.sink, declared_sink_end(job));
+    SLUICE_TRY(job.request.sink, declared_end(job.sink, job.destination, job.options.destination_settings, job.table));
   } else {
     job.request.sink = job.destination.is_sql() ? database_sink_end(job) : file_sink_end(job);
   }
@@ -368,6 +389,7 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
   SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.request.source.plugin_config));
   SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.request.sink.plugin_config));
+  if (job.source.is_plugin()) SLUICE_CHECK(job.reader.check_required(job.request.source.plugin_config));
   if (job.destination.is_declared()) SLUICE_CHECK(job.sink.check_required(job.request.sink.plugin_config));
   return job;
 }

@@ -8,7 +8,7 @@
 #include "runtime/app/commands/copy/address.hpp"
 #include "runtime/app/commands/copy/copy.hpp"
 #include "runtime/app/commands/copy/output_name.hpp"
-#include "runtime/app/commands/copy/url_sink.hpp"
+#include "runtime/app/commands/copy/url_connector.hpp"
 #include "runtime/app/commands/copy/work_directory.hpp"
 #include "runtime/app/commands/init/job_plan.hpp"
 
@@ -39,7 +39,8 @@ struct CopyJob {
   CopyOptions options{};
   CopyAddress source{};
   CopyAddress destination{};
-  UrlSink sink{};                    // of a declared destination
+  UrlConnector sink{};               // of a declared destination
+  UrlConnector reader{};             // of a kPlugin source
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
@@ -53,7 +54,8 @@ struct CopyJob {
   CopyInput input{};
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
-  [[nodiscard]] bool reads_files_once() const { return !source.is_database() && !reads_sqlite && !options.follow; }
+  [[nodiscard]] bool reads_files() const { return !source.is_database() && !source.is_plugin() && !reads_sqlite; }
+  [[nodiscard]] bool reads_files_once() const { return reads_files() && !options.follow; }
   [[nodiscard]] bool writes_standard_output() const { return options.rest.back() == "-"; }
   [[nodiscard]] bool fills_directory_once() const { return !destination.is_database() && file_format.empty() && !options.follow; }
   [[nodiscard]] bool is_sql_load() const { return reads_files_once() && destination.is_sql(); }

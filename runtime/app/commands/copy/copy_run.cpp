@@ -107,7 +107,7 @@ Result<void> CopyRun::show_plan() {
   if (planned) {
     shown = planned->shown;
     text = planned->text;
-  } else if (job.source.is_database() || job.reads_sqlite) {
+  } else if (!job.reads_files()) {
     const std::vector<std::string> tables = endpoints_.source_tables();
     shown = {{"tables", json::value_from(tables)}};
     text = fmt::format("Plan: copy {} to {}.\n", counted_noun(tables.size(), "table"), printable(job.destination.shown));

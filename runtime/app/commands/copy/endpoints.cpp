@@ -179,6 +179,10 @@ Result<json::value> CopyEndpoints::count_through_mirror(const char* step) {
     const config::JobDeclaration& declaration = job_.sink.declaration;
     json::object settings = json::parse(sink_.plugin_config_json).as_object();
     settings.erase(declaration.url.idempotent_with);
+    if (const auto rows = declaration.accepts.find(config::RecordKind::kRows);
+        rows != declaration.accepts.end() && job_.reader.sends_rows()) {
+      for (const auto& setting : config::object_at(rows->second.file, "plugin_config")) settings.erase(setting.key());
+    }
     config::merge_patch(settings, config::object_at(declaration.accepts.at(config::RecordKind::kChanges).file, "plugin_config"));
     mirror.plugin_config_json = json::serialize(settings);
   }

@@ -143,7 +143,7 @@ JobEnd file_sink_end(const CopyJob& job) {
     settings["parquet"] = std::move(parquet);
   } else if (!output.compression.empty() && output.compression != "none") {
     settings["compression"] = output.compression;
-  } else if (output.format == "jsonl" && !output.is_one_file && !job.source.is_database()) {
+  } else if (output.format == "jsonl" && !output.is_one_file && !job.source.is_database() && !job.source.is_plugin()) {
     settings["format"] = "raw";  // as in earlier releases, whose scripts read the extension .txt
   }
   if (output.format == "csv") settings["csv"] = csv_settings(job);

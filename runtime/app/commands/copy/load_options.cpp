@@ -21,7 +21,7 @@ namespace {
 constexpr auto kStreamingSettings = std::to_array<std::string_view>({"start_from", "start_at", "ignore_older", "multiline", "discovery"});
 
 bool writes_files_to_sql(const CopyJob& job) {
-  return !job.source.is_database() && !job.reads_sqlite && job.destination.is_sql();
+  return job.reads_files() && job.destination.is_sql();
 }
 
 std::string_view setting_for_streaming(const CopyJob& job) {
@@ -91,7 +91,7 @@ Result<void> check_load_options(const CopyJob& job) {
   const CopyOptions& options = job.options;
   if (plan_options(options).empty()) return {};
   const auto refuse = [&](const std::string& reason) { return fail(Errc::kInvalidArgument, load_option_name(options) + reason); };
-  if (job.source.is_database() || job.reads_sqlite) return refuse(" applies only to a copy of files");
+  if (!job.reads_files()) return refuse(" applies only to a copy of files");
   const bool needs_sql = options.upsert || selects_files(options) || !options.key.empty() || !options.bad_rows.empty();
   if ((needs_sql || options.follow) && !job.destination.is_sql())
     return refuse(fmt::format("{} needs PostgreSQL, MySQL or SQLite as the destination", needs_sql ? "" : " with --follow"));

@@ -41,7 +41,10 @@ std::map<std::string, std::uint64_t> rows_sent_by_table(const boost::json::value
 }  // namespace
 
 SnapshotReport report_snapshot(const CopyJob& job, const CopyAttempt& attempt, const CopyOutcome& outcome) {
-  if (!job.source.is_database() || job.options.follow || outcome.failure) return {};
+  if (job.options.follow || outcome.failure) return {};
+  if (job.reader.sends_rows() && !job.destination.is_database())
+    return {.text = "The source is read without a snapshot, so a row that changed during the copy may appear twice.\n"};
+  if (!job.source.is_database()) return {};
   // The source's state shows only whether an earlier release had changed snapshots in the last table.
   const bool is_unknown = !attempt.starts_over && !outcome.has_started_over && outcome.tables.size() > 1;
   SnapshotReport report{.json = {{"started_over", outcome.has_started_over}, {"one_snapshot", job.source.is_sql() && !is_unknown}}};

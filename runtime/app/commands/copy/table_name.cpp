@@ -32,9 +32,10 @@ std::string without_extensions(std::string name, std::initializer_list<std::stri
 std::string default_table_name(const CopyAddress& source) {
   std::error_code ignored;
   const bool is_local = source.kind == AddressKind::kLocal;
-  const std::string& text = is_local ? source.shown : source.path;
+  const std::string& text = is_local ? source.shown : source.is_plugin() ? source.database : source.path;
   const std::size_t wildcard =
       source.is_spooled || (is_local && fs::exists(source.path, ignored)) ? std::string::npos : text.find_first_of(kCopyWildcards);
+  if (source.is_plugin() && wildcard == std::string::npos) return text.contains(',') ? "" : fs::path(text).filename().string();
   if (wildcard == std::string::npos) return without_input_extension(fs::path(source.path).filename().string());
   const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
   return last == std::string::npos ? "" : without_data_extension(fs::path(text.substr(0, last + 1)).filename().string());
@@ -75,6 +76,7 @@ std::string input_table_name(std::string name, const CopyJob& job) {
 
 Result<void> check_table_is_named(const CopyJob& job) {
   if (!job.input.lacks_name) return {};
+  if (job.source.is_plugin()) return fail(Errc::kInvalidArgument, fmt::format("name the one table for {} with --table", job.source.shown));
   return fail(Errc::kInvalidArgument, job.options.tables.size() <= 1 ? "these files are copied into one table; name it with --table"
                                                                      : "files are copied into one table; pass --table once");
 }

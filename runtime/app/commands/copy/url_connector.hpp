@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The sink that declares a URL scheme, and its settings for one URL. docs/reference/job-declaration.md specifies the mapping.
+// The source or sink that declares a URL scheme, and its settings for one URL. docs/reference/job-declaration.md specifies the mapping.
 #pragma once
 
 #include <string>
@@ -11,11 +11,13 @@
 
 namespace sluice::app {
 
-struct UrlSink {
+struct UrlConnector {
   std::string plugin{};
   plugin::ConnectorDescriptor descriptor{};
   config::JobDeclaration declaration{};
 
+  [[nodiscard]] const char* side() const { return descriptor.is_sink ? "destination" : "source"; }
+  [[nodiscard]] bool sends_rows() const { return declaration.produces == config::RecordKind::kRows; }
   [[nodiscard]] bool is_mirror() const;
   [[nodiscard]] bool has_load_target() const { return descriptor.action("load_target") != nullptr; }
   [[nodiscard]] bool has_setting(std::string_view key) const;
@@ -30,6 +32,7 @@ struct UrlSink {
 };
 
 // Inspects all plugins only if none is named after the scheme. The error lists the installed schemes.
-[[nodiscard]] Result<UrlSink> find_url_sink(plugin::PluginCatalog& catalog, const std::string& scheme);
+[[nodiscard]] Result<UrlConnector> find_url_connector(plugin::PluginCatalog& catalog, const std::string& scheme,
+                                                      config::ConnectorType type);
 
 }  // namespace sluice::app

@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The rows of elasticsearch_source in PostgreSQL and in another index, checked with the destination's own queries."""
+import itertools
+import json
+import os
+import signal
+from collections.abc import Callable
+from typing import Any
+
+from tests.integration.copy.copy_case import SHOP, CopyCase
+from tests.servers.mirror_conformance.servers import shared
+from tests.servers.opensearch.servers import Server
+from tests.support.catalogue import PASSWORD, ndjson
+from tests.support.catalogue_http import request
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import job_section
+from tests.support.daemon import Daemon
+from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.waiting import wait_for
+
+Json = dict[str, Any]
+FIELDS = {"zip": {"type": "keyword"}, "city": {"type": "keyword"}, "at": {"type": "date"}, "day": {"type": "date", "format": "dd.MM.yyyy"},
+          "seen": {"type": "date", "format": "epoch_second"}, "price": {"type": "long"}, "paid": {"type": "boolean"}, "tags": {"type": "keyword"},
+          "place": {"type": "geo_point"}, "blob": {"type": "binary"}, "exact": {"type": "date_nanos"},
+          "user": {"properties": {"name": {"type": "keyword"}}}, "lines": {"type": "nested", "properties": {"sku": {"type": "keyword"}, "count": {"type": "integer"}}}}
+DOCUMENTS: dict[str, Json] = {
+    "a": {"zip": 10115, "city": "Oslo", "at": 1700000000123, "day": "25.03.2026", "seen": 1700000000, "price": 10, "paid": "true", "tags": "x",
+          "place": "52.5,13.4", "blob": "AAE=", "lines": [{"sku": "A-1"}]},
+    'b"/ü': {"zip": "01067", "city": None, "at": "2026-01-02T03:04:05.678901+01:00", "price": 19.99, "paid": False, "tags": ["x", "y"],
+             "place": {"lat": 1, "lon": 2}, "exact": "2026-01-02T03:04:05.678901Z", "lines": [{"sku": "B-1", "count": 2}]}}
+
+
+class Case(CopyCase):
+    """The source reads the index `name`, and each other index starts with that name."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.server, self.name = shared(Server), "t" + os.urandom(6).hex()
+        self.daemon = self.enterContext(Daemon(BUILD))
+        self.addCleanup(lambda: [request("DELETE", f"{self.server.url}/{index}") for index in self.call("GET", "*?expand_wildcards=all")])
+        self.table = job_section("sink", "postgres_sink", table="docs", url=SHOP)
+        self.index = job_section("sink", "elasticsearch_sink", url=self.server.url, index=f"{self.name}-copy")
+
+    def call(self, method: str, path: str, body: Json | str = "") -> Any:
+        return json.loads(request(method, f"{self.server.url}/{self.name}{path}", body if isinstance(body, str) else json.dumps(body)))
+
+    def put(self, documents: dict[str, Json], suffix: str = "", **options: str) -> None:
+        lines = ndjson(line for key, document in documents.items() for line in ({"index": {"_id": key, **options}}, document))
+        self.assertFalse(self.call("POST", f"{suffix}/_bulk?refresh=true", lines)["errors"])
+
+    def found(self, query: Json | None = None, parameters: str = "") -> dict[str, Json]:
+        """The copy's documents by their IDs."""
+        self.call("POST", "-copy/_refresh")
+        hits = self.call("POST", f"-copy/_search?size=100{parameters}", {"query": query or {"match_all": {}}})["hits"]["hits"]
+        return {hit["_id"]: hit["_source"] for hit in hits}
+
+    def drain(self, sink: str, edition: int = 4, code: int = 0, **settings: object) -> str:
+        """Returns the log. With --strict, the exit code 0 shows that there was no warning."""
+        source = job_section("source", "elasticsearch_source", **{"url": self.server.url, "index": self.name} | settings)
+        self.daemon.deploy("job", f"edition = {edition}\n{source}{sink}")
+        result, out, err = self.daemon.run("run", "--until-drained", "--strict", environment=self.env)
+        self.assertEqual(result, code, out + err)
+        return out + err
+
+    def relay(self, change: Callable[[str, str], str]) -> str:
+        """Returns the URL of a proxy that passes each path and response through `change`."""
+        url = self.server.url
+
+        class Relay(QuietHandler):
+            def do_GET(self) -> None:
+                body = self.read_body().decode() if "Content-Length" in self.headers else ""
+                self.reply(200, change(self.path, request(self.command, url + self.path, body)))
+
+            do_POST = do_GET
+
+        relay = QuietServer(Relay)
+        self.addCleanup(relay.stop)
+        return f"http://127.0.0.1:{relay.server.server_port}"
+
+
+class Tables(Case):
+    def test_columns_have_the_types_of_the_mapping(self) -> None:
+        self.call("PUT", "", {"mappings": {"properties": FIELDS}})
+        self.put(DOCUMENTS)
+        self.drain(self.table)
+        self.assertEqual(self.sql("SELECT _id FROM docs WHERE zip = '01067' AND at = '2026-01-02 02:04:05.678901Z' AND exact = at + '1h'"), 'b"/ü')
+        self.assertEqual(self.sql("SELECT zip, encode(blob, 'hex') FROM docs WHERE at = '2023-11-14 22:13:20.123Z' AND day = '2026-03-25 00:00Z' "
+                                  "AND seen = '2023-11-14 22:13:20Z' AND paid AND lines @> '[{\"sku\": \"A-1\"}]'"), "10115|0001")
+        self.assertEqual(self.sql("SELECT sum(price), count(*) FILTER (WHERE tags ? 'x') FROM docs"), "29.99|2")
+
+    def test_an_update_replaces_the_whole_row(self) -> None:
+        self.call("PUT", "", {"mappings": {"dynamic": False, "properties": FIELDS}})
+        self.put({"a": {"city": "Oslo", "price": 10, "unmapped": "x"}, "b": {"city": "Rome", "price": 1}})
+        self.drain(self.table)
+        self.assertEqual(self.sql("SELECT unmapped FROM docs WHERE _id = 'a'"), "x")
+        self.put({"a": {"price": 19.99}})
+        self.drain(self.table)
+        self.assertEqual(self.sql("SELECT _id, city, price, unmapped FROM docs ORDER BY 1").split(), ["a||19.99|", "b|Rome|1|"])
+
+    def test_a_malformed_date_does_not_stop_the_source(self) -> None:
+        self.call("PUT", "", {"mappings": {"properties": {"at": {"type": "date", "ignore_malformed": True}}}})
+        self.put({"a": {"at": "soon"}, "b": {"at": "2026"}})
+        self.assertIn("value.replaced", self.drain(self.table, code=1))
+        self.assertEqual(self.sql("SELECT _id, at = '2026-01-01 00:00Z', _sluice_original_at FROM docs ORDER BY 1").split(), ["a||soon", "b|t|"])
+
+    def test_indexes_with_different_mappings_share_their_columns(self) -> None:
+        self.put({"a": {"zip": 10115, "old": True}}, "-1")
+        self.put({"b": {"zip": "01067"}}, "-2")
+        self.drain(self.table, index=self.name + "-*")
+        self.assertEqual(self.sql("SELECT zip, old FROM docs ORDER BY _id").split(), ["10115|t", "01067|"])
+
+    def test_an_id_in_two_indexes_is_reported(self) -> None:
+        for number in 1, 2:
+            self.put({"a": {"n": number}}, f"-{number}")
+        self.assertIn("both have the ID a", self.drain(self.table, code=1, index=self.name + "-*"))
+
+    def test_the_index_can_be_part_of_the_key(self) -> None:
+        for number in 1, 2:
+            self.put({"a": {"n": number}}, f"-{number}")
+        self.drain(self.table, index=self.name + "-*", index_in_key=True)
+        self.assertEqual(self.sql("SELECT count(DISTINCT _index), sum(n) FROM docs"), "2|3")
+
+    def test_edition_3_appends_an_update_and_warns(self) -> None:
+        for number in 1, 2:
+            self.put({"a": {"n": number}})
+        self.drain(self.table, edition=3)
+        self.put({"b": {"n": 3}})
+        self.drain(self.table, edition=3)
+        self.put({"a": {"n": 4}})
+        self.assertIn("elasticsearch.updated", self.drain(self.table, edition=3, code=1))
+        self.assertEqual(self.sql("SELECT elasticsearch_id, n FROM docs ORDER BY n").split(), ["a|2", "b|3", "a|4"])
+
+
+class Indexes(Case):
+    def test_a_copy_has_the_same_documents_and_answers(self) -> None:
+        self.call("PUT", "", {"mappings": {"dynamic": False, "properties": FIELDS}})
+        documents = DOCUMENTS | {"c": {"unmapped": 1}, "d": {"unmapped": [{"x": 1}, "y"], "user.name": "Ann"}}
+        self.put(documents)
+        self.drain(self.index)
+        self.assertEqual(self.found(), documents)
+        for query in ({"term": {"city": "Oslo"}}, {"range": {"seen": {"gte": "2023-01-01", "format": "date"}}}, {"term": {"zip": "10115"}},
+                      {"geo_distance": {"distance": "1km", "place": "52.5,13.4"}}, {"nested": {"path": "lines", "query": {"term": {"lines.sku": "A-1"}}}}):
+            self.assertEqual(list(self.found(query)), ["a"], query)
+        self.assertEqual(self.found({"term": {"zip": "1067"}}), {})
+        self.assertEqual(list(self.found({"term": {"user.name": "Ann"}})), ["d"])
+        self.assertEqual(self.call("GET", "-copy/_mapping")[f"{self.name}-copy"]["mappings"]["properties"]["lines"], FIELDS["lines"])
+        self.put({"a": {"city": "Bern"}})
+        self.drain(self.index)
+        self.assertEqual(self.found(), documents | {"a": {"city": "Bern"}})
+
+    def test_a_strict_index_with_required_routing_accepts_the_documents(self) -> None:
+        for suffix in "", "-copy":
+            self.call("PUT", suffix, {"settings": {"number_of_shards": 4}, "mappings": {"dynamic": "strict", "_routing": {"required": True}, "properties": FIELDS}})
+        documents = DOCUMENTS | {str(number): {"price": number} for number in range(10)}
+        self.put(documents, routing="ann")
+        self.drain(self.index)
+        self.assertEqual(self.found(parameters="&routing=ann"), documents)
+
+    def test_a_job_with_a_table_too_keeps_ids_and_routing(self) -> None:
+        self.call("PUT", "-copy", {"settings": {"number_of_shards": 4}})
+        self.put({str(number): {"n": number, "city": "Oslo"} for number in range(10)}, routing="ann")
+        sinks = self.index.replace("[sink]", "[sinks.index]") + self.table.replace("[sink]", "[sinks.table]")
+        self.drain(sinks)
+        self.put({"0": {"n": 0}}, routing="ann")
+        self.drain(sinks)
+        self.assertEqual(self.found(parameters="&routing=ann"), {str(n): {"n": n, "city": "Oslo" if n else None} for n in range(10)})
+        self.assertEqual(self.sql("SELECT count(*), count(city), min(_routing) FROM docs"), "10|9|ann")
+
+    def test_a_field_that_a_transform_writes_does_not_get_its_old_mapping(self) -> None:
+        self.put({"a": {"phone": 12345}})
+        self.drain(self.index + '[[transforms]]\ntype = "add_fields"\nfields = { phone = "hidden" }\n')
+        self.assertEqual(self.found(), {"a": {"phone": "hidden"}})
+
+    def test_a_mapping_that_needs_the_sources_settings_is_reported(self) -> None:
+        self.call("PUT", "", {"settings": {"analysis": {"analyzer": {"own": {"tokenizer": "standard"}}}},
+                              "mappings": {"properties": {"note": {"type": "text", "analyzer": "own"}}}})
+        self.put({"a": {"note": "x"}})
+        self.assertIn("elasticsearch.mapping_not_copied", self.drain(self.index, code=1))
+        self.assertEqual(self.found(), {"a": {"note": "x"}})
+
+    def test_edition_3_warns_that_it_drops_the_routing(self) -> None:
+        self.put({"a": {"n": 1}}, routing="ann")
+        self.assertIn("elasticsearch.no_routing", self.drain(self.index, edition=3, code=1))
+
+
+class OneOff(Case):
+    def after_each_page(self, action: Callable[[], object]) -> str:
+        def change(_: str, text: str) -> str:
+            if '"_source"' in text:
+                action()
+            return text
+
+        return self.relay(change)
+
+    def test_a_document_that_is_updated_before_every_search_arrives(self) -> None:
+        def change(path: str, text: str) -> str:
+            if "/_search" in path or "/_stats" in path:
+                self.put({"29": {"n": 29}})
+            return text
+
+        self.put({str(number): {"n": number} for number in range(30)})
+        self.drain(self.table, url=self.relay(change), page_size=10)
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT n) FROM docs"), "30|30")
+
+    def test_documents_that_are_added_meanwhile_arrive_once(self) -> None:
+        numbers = itertools.count()
+
+        def add() -> None:
+            self.put({str(number): {"n": number} for number in itertools.islice(numbers, 3)})
+
+        add()
+        self.drain(self.table, edition=3, url=self.after_each_page(add), page_size=10)
+        self.drain(self.table, edition=3)
+        total = next(numbers)
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT n) FROM docs"), f"{total}|{total}")
+
+    def test_a_writer_that_outruns_the_source_is_reported(self) -> None:
+        numbers = itertools.count()
+
+        def add() -> None:
+            self.put({str(number): {"n": number} for number in itertools.islice(numbers, 2)})
+
+        add()
+        self.assertIn("written faster than it is read", self.drain(self.table, code=1, url=self.after_each_page(add), page_size=2))
+
+    def test_an_index_that_is_closed_during_the_read_is_reported(self) -> None:
+        self.put({str(number): {"n": number} for number in range(30)})
+        url = self.after_each_page(lambda: self.call("POST", "/_close"))
+        self.assertIn("was closed, deleted or restored", self.drain(self.table, code=1, url=url, page_size=10))
+
+    def test_shards_without_matches_do_not_end_the_read(self) -> None:
+        for number in range(5):
+            self.put({str(number): {"n": number}}, f"-{number}")
+        for number in 0, 4:
+            self.put({"x": {"n": 9}}, f"-{number}")
+            self.drain(self.table, index=self.name + "-*", query='{"term": {"n": 2}}', poll_interval="1h")
+            self.assertEqual(self.sql("SELECT _id FROM docs"), "2")
+
+    def test_a_pattern_without_matches_is_reported(self) -> None:
+        self.assertIn(f"no open index matches {self.name}*", self.drain(self.table, code=1, index=self.name + "*"))
+
+    def test_an_index_without_sequence_numbers_is_refused(self) -> None:
+        """Neither server has the setting of Elasticsearch 9.4, so the proxy adds it."""
+        def change(path: str, text: str) -> str:
+            if "index.disable_sequence_numbers" not in path or "include_defaults=true" not in path:
+                return text
+            return json.dumps({name: index | {"defaults": {"index": {"disable_sequence_numbers": "true"}}} for name, index in json.loads(text).items()})
+
+        self.put({"a": {"n": 1}})
+        self.assertIn(f"the index {self.name} has no sequence numbers", self.drain(self.table, code=1, url=self.relay(change)))
+
+
+class Copy(Case):
+    def setUp(self) -> None:
+        super().setUp()
+        self.address = f"elasticsearch://sluice:{PASSWORD}@127.0.0.1:{self.server.proxy.port}"
+        self.source = f"{self.address}/{self.name}"
+        self.call("PUT", "", {"mappings": {"properties": {"zip": {"type": "keyword"}}}})
+        self.put({"a": {"zip": 10115}, "b": {"zip": "01067"}})
+
+    def test_into_a_table(self) -> None:
+        self.assertIn("Nothing was copied", self.finish(self.start(self.source, SHOP, "--dry-run"))[0])
+        self.assertEqual(self.copy(self.source, SHOP)["tables"], {self.name: 2})
+        self.assertIn("already has rows", self.refusal(self.source, SHOP))
+        self.put({"a": {"zip": "x"}})
+        self.copy(self.source, SHOP, "--append")
+        self.assertEqual(self.sql(f"SELECT _id, zip FROM {self.name} ORDER BY 1").split(), ["a|x", "b|01067"])
+        self.call("DELETE", "/_doc/a")
+        self.copy(self.source + "*", SHOP, "--replace")
+        self.assertEqual(self.sql(f"SELECT _id, zip FROM {self.name}"), "b|01067")
+        self.assertEqual(self.work_directories(), [])
+
+    def test_into_an_index(self) -> None:
+        self.copy(self.source, self.address, "--table", f"{self.name}-copy")
+        self.assertEqual(self.found(), {"a": {"zip": 10115}, "b": {"zip": "01067"}})
+
+    def test_into_files(self) -> None:
+        self.assertIn("may appear twice", self.finish(self.start(self.source, "out.csv"))[0])
+        self.assertEqual((self.root / "out.csv").read_text().split(), ["_id,zip", "a,10115", "b,01067"])
+        self.assertEqual(self.copy(self.source, "lake/", "--format", "jsonl")["rows"], 2)
+        self.copy(f"lake/{self.name}", SHOP, "--table", "docs")
+        self.assertEqual(self.sql("SELECT _id FROM docs WHERE zip = '01067'"), "b")
+
+    def test_follows_updates(self) -> None:
+        process = self.start(self.source, SHOP, "--table", "docs", "--follow", "--source-option", "poll_interval=100ms")
+        for code in "1", "2":
+            self.put({"a": {"zip": code}})
+            wait_for(lambda code=code: self.sql("SELECT to_regclass('docs')") and self.sql("SELECT zip FROM docs ORDER BY _id").split() == [code, "01067"], "the rows")
+        process.send_signal(signal.SIGTERM)
+        self.finish(process)
+
+    def test_a_saved_job_has_no_password(self) -> None:
+        saved = self.copy(self.source, SHOP, "--save", "job")
+        self.assertEqual(saved["variables"], ["SLUICE_SOURCE_PASSWORD"])
+        self.assertNotIn(PASSWORD, "".join((self.root / name).read_text() for name in saved["files"]))
+
+    def test_wrong_arguments_are_refused(self) -> None:
+        self.assertIn("needs the setting `index`; add it to the URL", self.refusal(self.address, SHOP, "--table", "docs", code=2))
+        self.assertIn("with --table", self.refusal(self.source + ",other", SHOP, code=2))
+        self.assertIn("applies only to a copy of files", self.refusal(self.source, SHOP, "--upsert", code=2))
+        self.assertIn("no such index", self.refusal(self.source + "x", SHOP))
+        self.assertIn("no open index matches", self.refusal(self.source + "x*", SHOP))
+
+
+if __name__ == "__main__":
+    main()
