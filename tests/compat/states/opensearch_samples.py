@@ -150,6 +150,7 @@ class Source(StagedTarget, StagedJob):
     """Reads an index of two shards. Each stage adds five documents and updates one, which edition 3 appends as a row."""
 
     file, order = "job-elasticsearch-source.json.xz", "elasticsearch_id, price"
+    options = ()  # it warns of the updates
     jobs = {"shop.toml": f'edition = 3\n[source]\nplugin = "elasticsearch_source"\nurl = "{URL}"\nindex = "orders"\n[sink]\n{StagedTarget.SINK}\n'}
 
     def setUp(self):

@@ -54,6 +54,7 @@ class StagedJob(Sample):
 
     jobs: dict  # the text of each job file by its name, which only the recorder uses
     argument = "shop.toml"  # of `sluice run`
+    options = ("--strict",)  # a job whose released answer is wrong now warns, so it has none
 
     def add(self, stage):
         """Gives the source the input of a stage."""
@@ -87,7 +88,7 @@ class StagedJob(Sample):
 
     def run_job(self):
         variables = {"RUNTIME_DIRECTORY": str(self.daemon.root), "XDG_STATE_HOME": str(self.daemon.root / "state"), "SLUICE__HTTP__ADDRESS": "127.0.0.1:0"}
-        done = subprocess.run([*self.daemon.prefix, self.daemon.program, "run", self.argument, "--until-drained", "--strict"], cwd=INPUT,
+        done = subprocess.run([*self.daemon.prefix, self.daemon.program, "run", self.argument, "--until-drained", *self.options], cwd=INPUT,
                               env=os.environ | variables | self.variables(), capture_output=True, encoding="utf-8", timeout=240, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
 

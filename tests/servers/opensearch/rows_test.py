@@ -129,6 +129,8 @@ class Tables(Case):
         self.put({"a": {"n": 4}})
         self.assertIn("elasticsearch.updated", self.drain(self.table, edition=3, code=1))
         self.assertEqual(self.sql("SELECT elasticsearch_id, n FROM docs ORDER BY n").split(), ["a|2", "b|3", "a|4"])
+        self.put({"a": {"n": 5}})
+        self.drain(self.table, edition=3, rows=False)
 
 
 class Indexes(Case):

@@ -29,6 +29,8 @@ constexpr Code kCodes[] = {
     {"elasticsearch.shared_id", CodeKind::kConflict, "Two indexes have a document with the same ID, and one row replaces the other."},
     {"elasticsearch.updated", CodeKind::kConflict, "A document was updated, but without `rows` it does not replace its earlier version."}};
 
+constexpr const char* kSharedIdCode = "elasticsearch.shared_id";
+constexpr const char* kUpdatedCode = "elasticsearch.updated";
 // An entry of the position. It changes with an empty page, because an empty page with the same position means that the source is idle.
 constexpr const char* kStepEntry = "step";
 constexpr std::int64_t kNoEnd = std::numeric_limits<std::int64_t>::max();
@@ -54,6 +56,9 @@ class ElasticsearchSource final : public PagedSource {
 
  protected:
   void connect() override {
+    if (!settings_.check_keys) {
+      for (const char* code : {kSharedIdCode, kUpdatedCode}) context().resolve_condition(code);
+    }
     check_connectivity(context(), settings_.connect.policy(), [this] {
       cluster_.probe();
       if (settings_.rows) rows_.set_mappings(cluster_.mappings());
@@ -162,11 +167,10 @@ class ElasticsearchSource final : public PagedSource {
   }
 
   void check_shared_ids(const Shard& shard, const Hits& hits) {
-    constexpr const char* kCode = "elasticsearch.shared_id";
-    if (settings_.index_in_key || !has_several_indexes_ || context().lasting_condition(kCode).is_open()) return;
+    if (settings_.index_in_key || !has_several_indexes_ || context().lasting_condition(kSharedIdCode).is_open()) return;
     const auto shared = cluster_.find_shared_id(shard.index, hits.list);
     if (!shared) return;
-    context().raise_condition({.code = kCode,
+    context().raise_condition({.code = kSharedIdCode,
                                .text = "the indexes " + shard.index + " and " + shared->other_index + " both have the ID " + shared->id +
                                        ", so one row replaces the other",
                                .hint = "Set `index_in_key = true`, and read the indexes into a new table. "
@@ -175,10 +179,9 @@ class ElasticsearchSource final : public PagedSource {
 
   // In a shard's first round, no earlier version has been sent.
   void check_updates(const Shard& shard, const Hits& hits) {
-    constexpr const char* kCode = "elasticsearch.updated";
     const auto updated = std::ranges::find_if(hits.list, is_update);
-    if (updated == hits.list.end() || read_before_[shard.name] == 0 || context().lasting_condition(kCode).is_open()) return;
-    context().raise_condition({.code = kCode,
+    if (updated == hits.list.end() || read_before_[shard.name] == 0 || context().lasting_condition(kUpdatedCode).is_open()) return;
+    context().raise_condition({.code = kUpdatedCode,
                                .text = "the document " + require_text(*updated, "_id") + " of " + shard.index +
                                        " was updated, but the sink adds it as a further row, or keeps the fields that were removed",
                                .hint = "Set `rows = true`, which is the default of edition 4, and read the index into a new table. "
