@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -11,6 +12,7 @@
 #include <boost/json.hpp>
 
 #include "core/base/checksum.hpp"
+#include "runtime/base/url_secrets.hpp"
 #include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/jobs/server_identity.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -46,9 +48,13 @@ json::value effective_setting(const json::object& settings, const json::object& 
   return value.is_null() ? json::value("") : value;
 }
 
-OriginDigest origin_digest(std::string_view path, const json::value& value, const std::string& user) {
+bool is_host_setting(std::string_view path) {
   constexpr std::array kHostSettings{"host", "hosts", "address", "addresses", "brokers", "server", "servers"};
-  const bool is_host_list = std::ranges::any_of(kHostSettings, [&](const char* name) { return path.substr(path.rfind('.') + 1) == name; });
+  return std::ranges::any_of(kHostSettings, [&](const char* name) { return path.substr(path.rfind('.') + 1) == name; });
+}
+
+OriginDigest origin_digest(std::string_view path, const json::value& value, const std::string& user) {
+  const bool is_host_list = is_host_setting(path);
   const auto digest = [](const std::string& text) { return fmt::format("{:016x}", xxh3_64(as_bytes(text))); };
   OriginDigest out;
   std::set<std::string> resources;
@@ -62,15 +68,50 @@ OriginDigest origin_digest(std::string_view path, const json::value& value, cons
   return out;
 }
 
-SourceOrigin declared_origin(const PluginConnector& source, const JobDeclaration& declaration, const json::object& settings) {
+// How a setting counts towards the origin of a source that declares none.
+enum class OriginRole : std::uint8_t { kNone, kAlways, kIfAddress };
+
+// A credential is rotated and a list is extended while the data stays the same, unless they hold an address.
+OriginRole origin_role(std::string_view name, json::object schema) {
+  if (schema["format"] == "sluice-duration" || schema["format"] == "sluice-size") return OriginRole::kNone;
+  if (schema["type"] == "array" || schema["writeOnly"] == true || is_secret_name(name)) return OriginRole::kIfAddress;
+  if (name == "username" || name == "user") return OriginRole::kNone;
+  return schema["type"] == "string" || schema["type"] == "integer" ? OriginRole::kAlways : OriginRole::kNone;
+}
+
+// Adds the required settings of `table`, and at the top level an address that has a default.
+void add_implied_origin(json::object table, const std::string& prefix, std::map<std::string, OriginRole>& out) {
+  const json::array required = table["required"].is_array() ? table["required"].get_array() : json::array();
+  for (const auto& member : object_at(table, "properties")) {
+    const std::string name(member.key());
+    json::object schema = member.value().is_object() ? member.value().get_object() : json::object();
+    const bool is_required = std::ranges::count(required, json::value(name)) > 0 || schema["x-sluice-required"] == true;
+    const bool is_address = prefix.empty() && (is_host_setting(name) || name == "port") && !schema.contains("x-sluice-alias-of");
+    if (!is_required && !is_address) continue;
+    if (schema.contains("properties")) {
+      add_implied_origin(schema, prefix + name + '.', out);
+    } else if (const OriginRole role = origin_role(name, schema); role != OriginRole::kNone) {
+      out[prefix + name] = role;
+    }
+  }
+}
+
+SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& declaration, const json::object& settings) {
   const json::object schemas = setting_schemas(source);
-  std::vector<std::string> fallback;
-  if (schemas.contains("url") || settings.contains("url")) fallback.emplace_back("url");
+  std::map<std::string, OriginRole> roles;
+  if (declaration.origin) {
+    for (const std::string& path : *declaration.origin) roles[path] = OriginRole::kAlways;
+  } else {
+    add_implied_origin(as_settings_table(json::value(source.config_schema_json)), "", roles);
+    if (schemas.contains("url") || settings.contains("url")) roles["url"] = OriginRole::kAlways;
+  }
   const json::value username = effective_setting(settings, schemas, "username");
   const std::string user = username.is_string() ? std::string(username.get_string()) : "";
   SourceOrigin origin;
-  for (const std::string& path : declaration.origin.value_or(fallback))
-    origin[path] = origin_digest(path, effective_setting(settings, schemas, path), user);
+  for (const auto& [path, role] : roles) {
+    OriginDigest digest = origin_digest(path, effective_setting(settings, schemas, path), user);
+    if (role == OriginRole::kAlways || !digest.hosts.empty()) origin[path] = std::move(digest);
+  }
   return origin;
 }
 
@@ -85,7 +126,7 @@ Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plug
   const bool enforces = edition != nullptr && *edition >= kSafeguardsEdition;
 
   Safeguards out;
-  if (plugin.type == ConnectorType::kSource) out.origin = declared_origin(plugin, declaration, settings);
+  if (plugin.type == ConnectorType::kSource) out.origin = source_origin(plugin, declaration, settings);
   out.stops_at_new_origin = enforces && !out.origin.empty();
   out.stops_at_truncation = enforces && declaration.acknowledges;
   const bool may_move = connector.find("node") == nullptr && (daemon.kafka || (daemon.cluster && daemon.cluster->members.size() > 1));

@@ -23,6 +23,31 @@ class Shop(sluice.PagedSource[Keys]):
     def fetch(self, cursor):
         return [] if cursor else [sluice.Record({"name": "a"}, cursor=1)]
 """
+UNDECLARED = """import pathlib
+from datetime import timedelta
+import sluice
+
+class Region(sluice.Settings):
+    zone: str = sluice.setting("The zone.")
+
+class Keys(sluice.Settings):
+    directory: pathlib.Path = sluice.setting("A path.")
+    tenant: int = sluice.setting("A number.")
+    region: Region = sluice.setting("A table.")
+    dsn: sluice.Secret = sluice.setting("An address with a password.")
+    mirrors: list[str] = sluice.setting("Addresses.")
+    username: str = sluice.setting("A credential.")
+    api_token: str = sluice.setting("A credential that is not declared secret.")
+    pin: sluice.Secret = sluice.setting("A credential.")
+    resources: list[str] = sluice.setting("A list that users extend.")
+    wait: timedelta = sluice.setting("A duration.")
+    host: str = sluice.setting("The server.", default="localhost")
+    size: int = sluice.setting("An option.", default=1)
+
+class Shop(sluice.PagedSource[Keys]):
+    def fetch(self, cursor):
+        return [] if cursor else [sluice.Record({"name": "a"}, cursor=1)]
+"""
 
 
 class Origin(unittest.TestCase):
@@ -98,6 +123,21 @@ class Origin(unittest.TestCase):
         self.assertIn("account and config.host changed", self.drain(self.shop(declaration, url="b", account="x", config='{"host": "x"}'), code=1))
         self.shop('origin = ["acount"]')
         self.assertIn("unknown setting `acount`", self.daemon.output("check"))
+        self.delivers("a")
+
+    def test_the_required_settings_are_the_origin_unless_one_is_declared(self):
+        self.daemon.write("shop.py", UNDECLARED)
+        first = dict(directory="a", tenant=1, region={"zone": "a"}, dsn="ldap://me:one@a/x", mirrors=["https://a"], username="a", api_token="a",
+                     pin="first-pin", resources=["a"], wait="1s")
+
+        def source(**changes):
+            return job_section("source", str(self.daemon.root / "shop.py"), **first | changes)
+
+        self.drain(source())
+        self.drain(source(dsn="ldap://me:two@a/x", mirrors=["https://a", "https://b"], username="b", api_token="b", pin="second-pin",
+                          resources=["a", "b"], wait="2s", host="127.0.0.1", size=2))
+        moved = source(directory="b", tenant=2, region={"zone": "b"}, dsn="ldap://me:two@b/x", mirrors=["https://c"], host="b")
+        self.assertIn("directory and dsn and host and mirrors and region.zone and tenant changed", self.drain(moved, code=1))
         self.delivers("a")
 
     def test_an_older_edition_warns_and_keeps_its_behaviour(self):
