@@ -5,6 +5,8 @@
 
 #include <boost/json.hpp>
 
+#include "runtime/config/validate.hpp"
+
 namespace sluice::config {
 namespace {
 
@@ -52,6 +54,22 @@ void prefix_paths(Tree& value, const json::value* schema, const std::string& pre
   }
 }
 
+void collect_paths(const json::value& value, const json::value* schema, const std::string& setting,
+                   std::vector<std::pair<std::string, std::string>>& out) {
+  if (schema == nullptr) return;
+  if (const json::object* const table = value.if_object()) {
+    for (const auto& member : *table) {
+      const json::value* const named = schema_keyword(schema_keyword(schema, "properties"), member.key());
+      collect_paths(member.value(), named != nullptr ? named : schema_keyword(schema, "additionalProperties"),
+                    member_path(setting, std::string(member.key())), out);
+    }
+  } else if (const json::array* const items = value.if_array()) {
+    for (std::size_t i = 0; i < items->size(); ++i) collect_paths((*items)[i], schema_keyword(schema, "items"), item_path(setting, i), out);
+  } else if (const json::value* const format = schema_keyword(schema, "format"); format != nullptr && *format == "sluice-path") {
+    if (value.is_string() && !value.get_string().empty()) out.emplace_back(setting, value.get_string());
+  }
+}
+
 }  // namespace
 
 Tree resolve_plugin_paths(Tree config, std::string_view schema_json, const std::filesystem::path& directory) {
@@ -63,6 +81,15 @@ Tree resolve_plugin_paths(Tree config, std::string_view schema_json, const std::
   const std::filesystem::path absolute = std::filesystem::absolute(directory / ".", no_working_directory).lexically_normal();
   prefix_paths(config, &schema, absolute.string());
   return config;
+}
+
+std::vector<std::pair<std::string, std::string>> declared_paths(std::string_view config_json, std::string_view schema_json,
+                                                                const std::string& table) {
+  boost::system::error_code malformed;  // the result is then null
+  const json::value schema = json::parse(schema_json, malformed);
+  std::vector<std::pair<std::string, std::string>> paths;
+  collect_paths(json::parse(config_json, malformed), &schema, table, paths);
+  return paths;
 }
 
 }  // namespace sluice::config

@@ -226,7 +226,7 @@ class ConnectorReader {
     check_steps_on_bson(tree, plugin_config_.json, reading_.findings);
     check_mirror_module(tree, reading_.findings);
     finish(read_chain());
-    if (reading_.config) describe(*reading_.config, secret_files);
+    if (reading_.config) describe(*reading_.config, plugin ? plugin->config_schema_json : "", secret_files);
     if (!reading_.config || !plugin) return;
     reading_.config->safeguards = safeguards;
     reading_.config->node_local = node_local;
@@ -267,7 +267,7 @@ class ConnectorReader {
     reading_.lacks_access |= findings.size() > before;
   }
 
-  void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
+  void describe(ConnectorConfig& config, std::string_view plugin_schema_json, const std::vector<std::string>& secret_files) {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
     settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
     // Nodes of different releases compare a digest of this text, so it omits every value that is declared secret.
@@ -275,7 +275,7 @@ class ConnectorReader {
     omitted.insert(omitted.end(), secrets_.plain_entries.begin(), secrets_.plain_entries.end());
     config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, std::move(omitted)), expansion_,
                      reading_.job,  reading_.job_data_dir};
-    config.referenced_files = referenced_files(config, secret_files, allowed_);
+    config.referenced_files = referenced_files(config, plugin_schema_json, secret_files, allowed_);
   }
 
   // Compiling the chain reads its files, so they are checked first.

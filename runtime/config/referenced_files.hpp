@@ -4,6 +4,7 @@
 
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/config/keys/definitions_config.hpp"
@@ -19,7 +20,7 @@ namespace sluice::config {
 
 // Returns the certificates, keys and schemas of `config`, and `secret_files`, sorted. Inputs, outputs, lookup tables and AWS credential
 // files are left out, because a connector follows their changes by itself. So are files outside `allowed`, unless that is null.
-[[nodiscard]] std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, const std::vector<std::string>& secret_files,
-                                                           const AllowList* allowed);
+[[nodiscard]] std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, std::string_view plugin_schema_json,
+                                                           const std::vector<std::string>& secret_files, const AllowList* allowed);
 
 }  // namespace sluice::config

@@ -5,6 +5,7 @@ import shutil
 import signal
 import ssl
 import unittest
+from pathlib import Path
 
 from tests.support.certificates import make_certificate
 from tests.support.command_line import BUILD, main
@@ -19,6 +20,19 @@ WATCH = '[reload]\nwatch = true\ninterval = "100ms"'
 REJECTED = 'sluice_connector_config_rejected{connector="out"}'
 SUCCESSFUL = "sluice_config_last_reload_successful"
 CHANGED = "sluice_config_changed_files"
+SHOP = """import pathlib
+import sluice
+
+class Keys(sluice.Settings):
+    identity: pathlib.Path = sluice.setting("A credential.")
+    trusted: list[pathlib.Path] = sluice.setting("Credentials.")
+    journal: pathlib.Path = sluice.setting("An output.")
+
+class Shop(sluice.ChunkedSink[Keys]):
+    def push(self, batch, records):
+        with self.settings.journal.open("ab") as file:
+            file.writelines(record.payload for record in records)
+"""
 
 
 class Accepting(QuietHandler):
@@ -84,6 +98,25 @@ class ConfigurationChanges(unittest.TestCase):
         self.produce("after")
         wait_for(lambda: self.daemon.delivered("out") == 1, "a delivery with the new CA")
         self.assertEqual((self.metrics(CHANGED), self.actions()), ([0], ["unchanged"]))
+
+    def test_a_reload_watches_every_declared_path_that_holds_a_credential(self):
+        self.prepare()
+        self.daemon.write("shop.py", SHOP)
+        self.daemon.write("journal", "first\n")
+
+        def renew_der():
+            (self.root / "ca.bin").write_bytes(ssl.PEM_cert_to_DER_cert(Path(make_certificate(self.root, "other")[0]).read_text()))
+
+        make_certificate(self.root, "me")
+        renew_der()
+        paths = 'identity = "../me.pem"\ntrusted = ["../ca.bin"]\njournal = "../journal"'
+        self.start("out", connector("out", "shop_sink", "s/t", config=paths).replace("shop_sink", str(self.root / "shop.py")))
+        self.produce("second")
+        wait_for(lambda: self.daemon.delivered("out") == 1, "the record")
+        self.assertEqual((self.metrics(CHANGED), self.actions()), ([0], ["unchanged"]))
+        for renew in renew_der, lambda: make_certificate(self.root, "me"):
+            renew()
+            self.assertEqual((self.metrics(CHANGED), self.actions(), self.actions()), ([1], ["changed"], ["unchanged"]))
 
     def test_a_half_replaced_certificate_leaves_the_listener_running(self):
         self.prepare()
