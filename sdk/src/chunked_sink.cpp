@@ -2,6 +2,10 @@
 #include <sluice/delivery/chunked_sink.hpp>
 
 #include <algorithm>
+#include <array>
+#include <string>
+
+#include "thunk.hpp"
 
 namespace sluice {
 namespace {
@@ -31,6 +35,15 @@ std::size_t first_chunk_size(const Batch& batch, std::span<const Record> records
   return count;
 }
 
+// Inside a catch block: the bug as the error that the host would get anyway, with the record's position.
+FatalError bug_at_record(const Batch& batch, const Record& record, const char* what) {
+  std::array<char, 2048> buffer{};
+  return {"plugin.exception",
+          std::string(detail::describe_uncaught("push", what, buffer)) + " (offset " + std::to_string(record.offset()) + " of " +
+              std::string(batch.stream()) + '/' + std::string(batch.topic()) + ", partition " + std::to_string(batch.partition()) + ')',
+          {.hint = "Fix the plugin and restart the connector, or run `sluice connector unblock` to make this record a dead letter."}};
+}
+
 }  // namespace
 
 ChunkedSink::ChunkedSink(Context& context, ChunkLimits limits)
@@ -58,18 +71,26 @@ bool ChunkedSink::must_return(const WriteResult& result) const {
 void ChunkedSink::deliver(const Batch& batch, std::span<const Record> chunk, WriteResult& result) {
   context_.throw_if_cancelled();
   if (must_return(result)) return;
+  const auto bisect = [&] {
+    std::size_t middle = cut(chunk, std::max<std::size_t>(chunk.size() / 2, 1));
+    if (middle == chunk.size()) middle = cut(chunk, 1);
+    half_ = middle == chunk.size() ? 0 : static_cast<std::uint32_t>(middle);
+    if (half_ == 0) return false;
+    deliver(batch, chunk.first(middle), result);
+    deliver(batch, chunk.subspan(middle), result);
+    return true;
+  };
   try {
     push(batch, chunk);
   } catch (const OutcomeError& error) {
     // The daemon attributes an error to the first undelivered record, so a rejected record must be alone.
     const Outcome& outcome = error.outcome();
-    if (outcome.outcome_class != OutcomeClass::kPermanent || outcome.scope != OutcomeScope::kRecord) throw;
-    std::size_t middle = cut(chunk, std::max<std::size_t>(chunk.size() / 2, 1));
-    if (middle == chunk.size()) middle = cut(chunk, 1);
-    half_ = middle == chunk.size() ? 0 : static_cast<std::uint32_t>(middle);
-    if (half_ == 0) throw;
-    deliver(batch, chunk.first(middle), result);
-    deliver(batch, chunk.subspan(middle), result);
+    if (outcome.outcome_class != OutcomeClass::kPermanent || outcome.scope != OutcomeScope::kRecord || !bisect()) throw;
+    return;
+  } catch (const std::exception& bug) {
+    // A bug may strike after the chunk was stored, and a sink with its own positions must not store it twice.
+    if (detail::is_library_exception() || keeps_offsets_whole_) throw;
+    if (!bisect()) throw bug_at_record(batch, chunk.front(), bug.what());
     return;
   }
   half_ = 0;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
@@ -99,6 +100,29 @@ TEST_F(ChunkedDelivery, FindsTheRecordToBlame) {
   ASSERT_EQ(report.failed.size(), 1U);
   EXPECT_EQ(report.failed[0].index, 2U);
   EXPECT_EQ(script_.stored, (std::vector<std::string>{"a", "b"}));
+}
+
+TEST_F(ChunkedDelivery, StopsAtTheRecordThatMeetsABug) {
+  script_.on_push = [](const std::string& payload) { static_cast<void>(payload.at(0)); };
+  start();
+  const WriteReport report = write({"a", "b", "c", "", "e"});
+  EXPECT_EQ(report.durable_next, 3U);
+  EXPECT_EQ(script_.stored, (std::vector<std::string>{"a", "b", "c"}));
+  EXPECT_TRUE(report.failed.empty());
+  ASSERT_TRUE(report.failure);
+  EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
+  EXPECT_EQ(report.failure->code, "plugin.exception");
+  EXPECT_NE(report.failure->text.find("std::out_of_range in push"), std::string::npos) << report.failure->text;
+  EXPECT_NE(report.failure->text.find("(offset 3 of "), std::string::npos) << report.failure->text;
+}
+
+TEST_F(ChunkedDelivery, DoesNotBisectAfterALibrarysException) {
+  script_.on_push = [](const std::string& /*payload*/) { throw std::runtime_error("connection lost"); };
+  start();
+  const WriteReport report = write({"a", "b", "c"});
+  ASSERT_TRUE(report.failure);
+  EXPECT_EQ(report.failure->code, "plugin.library_error");
+  EXPECT_EQ(script_.pushes, std::vector<std::size_t>{3});
 }
 
 TEST_F(ChunkedDelivery, BlamesNoRecordForABackEndThatIsAway) {
