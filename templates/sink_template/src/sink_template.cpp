@@ -5,6 +5,7 @@
 
 #include <sluice/delivery/chunked_sink.hpp>
 #include <sluice/http/api.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/plugin.hpp>
 
 namespace sink_template_connector {
@@ -37,28 +38,18 @@ class SinkTemplate final : public sluice::ChunkedSink {
   // Throw sluice::RecordError for a bad record, and sluice::ConnectorError for an outage. `post` chooses by the HTTP status.
   void push(const sluice::Batch& batch, std::span<const sluice::Record> records) override {
     std::string events;
+    sluice::JsonWriter json(events);
+    json.begin_array();
     for (const sluice::Record& record : records) {
-      if (!events.empty()) events += ',';
       // The id is the same in every attempt, so the API can ignore a repeat.
-      events += R"({"id":")" + sluice::dedup_uuid(batch, record) + R"(","data":)" + json_of(record) + '}';
+      json.begin_object().key("id").string(sluice::dedup_uuid(batch, record)).key("data").payload(record).end_object();
     }
-    api_.post("/events", '[' + events + ']');
+    json.end_array();
+    api_.post("/events", events);
   }
 
  private:
-  std::string json_of(const sluice::Record& record) {
-    if (record.is_tombstone()) throw sluice::RecordError("record.tombstone", "the record has no payload");
-    std::string json;
-    if (record.format() == sluice::Format::kText) {
-      sluice::append_json_string(record.payload_or_empty(), json);
-    } else {
-      document_.parse(record.payload_or_empty()).append_json(json);  // throws RecordError unless it is JSON
-    }
-    return json;
-  }
-
   sluice::HttpApi api_;
-  sluice::JsonDocument document_;
 };
 
 }  // namespace sink_template_connector
