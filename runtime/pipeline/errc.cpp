@@ -43,8 +43,10 @@ const ErrorInfo& error_info(Errc code) {
       ErrorInfo{"pipeline.plugin_rejected", ErrorKind::kConflict,
                 "The plugin file on disk cannot run this connector, so the connector was not restarted. The message gives the reason. Fix "
                 "the plugin or put the previous file back, then run `sluice reload`."},
+      ErrorInfo{"pipeline.not_blocked", ErrorKind::kConflict,
+                "The sink has no failed write, so no record can be the cause. `sluice connector why KEY` shows what it is waiting for."},
   };
-  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kPluginRejected) + 1);
+  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kNotBlocked) + 1);
   const auto index = static_cast<std::size_t>(code);
   SLUICE_ASSERT(index < kTable.size(), "code {}", index);
   return kTable[index];

@@ -53,6 +53,7 @@ class RecordTransformer;
 class SecretStore;
 class SplitRoster;
 struct TransformStatus;
+class BlockingRecord;
 
 // What a worker is given. Everything pointed to outlives it.
 struct WorkerContext {
@@ -77,6 +78,7 @@ struct WorkerContext {
   std::shared_ptr<ConditionStore> conditions{};           // of all instances
   std::shared_ptr<SecretStore> secret_state{};            // of all instances
   std::shared_ptr<StageLatencies> latencies{};            // of all instances
+  std::shared_ptr<BlockingRecord> blocking_record{};      // sinks: of all instances
   bool is_one_off = false;                                // the daemon exits once its sources have finished
   bool sources_wait = false;                              // for slow sinks, even without `can_wait`
   const std::atomic<bool>* input_has_ended = nullptr;     // of a one-off job: sinks flush without waiting for more records

@@ -225,6 +225,7 @@ Result<http::Response> ApiForwarder::act_on_connector(const std::string& route, 
     SLUICE_TRY(http::Response response, call(node, route, request, kActionTimeout));
     if (failed_with(response, pipeline::Errc::kConnectorNotFound)) continue;
     last = route.ends_with(http::kRunActionRoute) ? std::move(response) : complete_summary(std::move(response), shared_sinks_ ? "" : node);
+    if (failed_with(*last, pipeline::Errc::kNotBlocked)) continue;  // another instance of a shared sink may be
     // Only an instance that has partitions can retry dead letters.
     if (!failed_with(*last, pipeline::Errc::kBusy) || !pipeline::is_not_running(body_of(*last))) break;
   }

@@ -148,6 +148,12 @@ Result<Response> seek_connector(Api& api, const Request& request) {
   return json_response(connector_summary_json(status));
 }
 
+Result<Response> unblock_connector(Api& api, const Request& request) {
+  SLUICE_TRY(const auto fields, body_object(request, {}));
+  SLUICE_TRY(const auto record, api.supervisor.unblock(key_of(request), request.stop));
+  return json_response(unblocked_json(key_of(request), record));
+}
+
 // One state as source_states_json() shows it. What it says of counts and sequences is the log's own.
 Result<pipeline::ImportedState> imported_state(const json::object& shown) {
   SLUICE_TRY(const auto version, number_field(shown, "state_version", 0, std::numeric_limits<std::uint32_t>::max()));
@@ -203,6 +209,8 @@ void add_connector_routes(Router& router, Api& api) {
               .handler = action(api, std::bind_front(&pipeline::Supervisor::request_flush, &api.supervisor))});
   router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/restart", .handler = action(api, api.restart), .waits = true});
   router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/acknowledge", .handler = once_started(api, acknowledge_conditions)});
+  router.add(
+      {.method = "POST", .pattern = "/api/v1/connectors/{key}/unblock", .handler = once_started(api, unblock_connector), .waits = true});
   router.add({.method = "POST",
               .pattern = "/api/v1/connectors/{key}/state",
               .handler = answer_with([&api](const Request& r) { return import_state(api, r); }),

@@ -309,6 +309,16 @@ json::object connector_summary_json(const ConnectorStatus& status) {
   return out;
 }
 
+json::object unblocked_json(const std::string& key, const std::optional<pipeline::UnblockedRecord>& record) {
+  json::object out{{"connector", key}, {"dead_lettered", nullptr}};
+  if (!record) return out;
+  out["dead_lettered"] = json::object{{"topic", client::to_string(record->topic)},
+                                      {"partition", record->partition.value()},
+                                      {"offset", record->offset.value()},
+                                      {"error", problem_or_null(record->problem)}};
+  return out;
+}
+
 json::object why_json(const ConnectorStatus& status, TimestampUs now) {
   json::object out;
   put_identity(out, status);

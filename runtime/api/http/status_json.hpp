@@ -21,6 +21,7 @@ namespace sluice::http {
 [[nodiscard]] boost::json::object connector_json(const pipeline::ConnectorStatus& status);
 // One line of `connector list`: sums over the partitions.
 [[nodiscard]] boost::json::object connector_summary_json(const pipeline::ConnectorStatus& status);
+[[nodiscard]] boost::json::object unblocked_json(const std::string& key, const std::optional<pipeline::UnblockedRecord>& record);
 // Why it does not go on: each partition whose head record waits, with how long, the last error, attempts, the next retry and a hint.
 [[nodiscard]] boost::json::object why_json(const pipeline::ConnectorStatus& status, TimestampUs now);
 [[nodiscard]] boost::json::object acknowledged_json(const std::string& connector, const std::vector<plugin::Condition>& conditions);

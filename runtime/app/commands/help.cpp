@@ -28,7 +28,7 @@ constexpr auto kCommandGroups = std::to_array<CommandGroup>({
     {"sluice", "Development commands", "new plugin preview test"},
     {"sluice", "Maintenance commands", "doctor backup restore cluster migrate log"},
     {"sluice connector", "Status commands", "list status why logs audit"},
-    {"sluice connector", "Control commands", "pause resume restart acknowledge seek snapshot purge"},
+    {"sluice connector", "Control commands", "pause resume restart acknowledge unblock seek snapshot purge"},
     {"sluice connector", "Definition commands", "validate create diff apply show versions rollback delete"},
 });
 
@@ -57,6 +57,7 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice connector list", "--server http://127.0.0.1:8090"},
     {"sluice connector why", "orders"},
     {"sluice connector acknowledge", "orders_source"},
+    {"sluice connector unblock", "orders_sink"},
     {"sluice connector logs", "orders_sink --follow"},
     {"sluice connector seek", "orders_sink --offset earliest"},
     {"sluice connector seek", "orders_sink --time 2026-03-01T12:00:00Z"},

@@ -126,6 +126,7 @@ bool Lane::lingers(Instant now) const {
 bool Lane::take(Instant now, std::uint64_t records_max, LaneBatch& batch) {
   batch.clear();
   if (records_max == 0 || !doomed_.empty() || must_flush()) return false;
+  if (isolated_ && flying_records_ > 0) return false;
   if (options_.commit_before_next && (commit_ || progress_.committable())) return false;
   if (order_broken_ || flying_records_ >= options_.batching.unacked_records_max || flying_bytes_ >= options_.batching.unacked_bytes_max) {
     return false;
@@ -143,6 +144,7 @@ bool Lane::take_waiting(Instant now, std::uint64_t records_max, LaneBatch& batch
   const bool in_order = options_.ordering == config::Ordering::kPartition;
   for (const Waiting& waiting : waiting_) {
     if (batch.items.size() >= records_max || batch.bytes >= options_.batching.bytes_max) break;
+    if (must_go_alone(batch, waiting.record->offset)) break;
     if (!waiting.retry.due(now)) {
       if (in_order) break;
       continue;
@@ -180,7 +182,7 @@ bool Lane::take_fresh(Instant now, std::uint64_t records_max, LaneBatch& batch) 
       const std::uint64_t bytes = sent_bytes(record, outputs);
       const bool fits = batch.parts() + part_count(outputs) <= records_max && batch.bytes + bytes <= options_.batching.bytes_max;
       // A sink's own position must not pass a failed record before its dead letter is stored.
-      full = (!batch.items.empty() && !fits) || (outputs && outputs->failure);
+      full = (!batch.items.empty() && !fits) || (outputs && outputs->failure) || must_go_alone(batch, record.offset);
       if (full) break;
       --fresh_records_;
       fresh_bytes_ -= held_bytes(record, outputs);
@@ -214,7 +216,7 @@ std::optional<Instant> Lane::next_at(Instant now) const {
 
 bool Lane::must_flush() const {
   return late_accepts_ || progress_.count(Fate::kAccepted) >= options_.batching.unacked_records_max ||
-         (unacked_bytes_ >= options_.batching.unacked_bytes_max && unflushed());
+         ((isolated_ || unacked_bytes_ >= options_.batching.unacked_bytes_max) && unflushed());
 }
 
 void Lane::durable(Offset durable_next) {

@@ -15,6 +15,7 @@
 #include "runtime/config/connector_config.hpp"
 #include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
+#include "runtime/pipeline/sink/blocking_record.hpp"
 #include "runtime/pipeline/sink/outcome_window.hpp"
 #include "runtime/pipeline/sink/partition_progress.hpp"
 #include "runtime/plugin/sink_instance.hpp"
@@ -137,6 +138,17 @@ class Lane {
   [[nodiscard]] const std::deque<DoomedRecord>& doomed() const { return doomed_; }
   void buried(std::size_t count);
 
+  // --- finding the record that blocks the sink
+  // The records that the last failed write left behind.
+  [[nodiscard]] std::optional<FailedRange> failed_range() const;
+  // Offers each record of `range` alone, and only when all earlier ones are durable. Set a range before the first take().
+  void isolate(std::optional<FailedRange> range);
+  [[nodiscard]] const std::optional<FailedRange>& isolated() const { return isolated_; }
+  // The first record that waits after a failed write, or that a transform has failed. Null if there is none.
+  [[nodiscard]] const client::LogRecord* first_failed() const;
+  // Overrides the failure policy and the dead-letter ratio. Requires first_failed().
+  void dead_letter_first_failed(plugin::Outcome outcome);
+
   // --- committing
   [[nodiscard]] std::optional<PartitionProgress::Commit> begin_commit();
   void commit_succeeded();
@@ -197,6 +209,7 @@ class Lane {
   [[nodiscard]] std::vector<Waiting> take_out(const LaneBatch& batch);
   [[nodiscard]] bool take_waiting(Instant now, std::uint64_t records_max, LaneBatch& batch);
   [[nodiscard]] bool take_fresh(Instant now, std::uint64_t records_max, LaneBatch& batch);
+  [[nodiscard]] bool must_go_alone(const LaneBatch& batch, Offset next) const;
   [[nodiscard]] bool lingers(Instant now) const;
   [[nodiscard]] bool key_waits(const client::LogRecord& record) const;
   void accept(const LaneBatch& batch, const std::vector<bool>& untaken, Offset accepted_next);
@@ -220,6 +233,7 @@ class Lane {
   std::optional<PartitionProgress::Commit> commit_;
   Offset durable_reported_;
   Offset declined_end_;  // the sink gets the rows below it as records
+  std::optional<FailedRange> isolated_;
   std::uint64_t declined_rows_min_ = 0;
   std::uint64_t unacked_bytes_ = 0;
   std::map<std::uint64_t, Flight> flights_;  // by token

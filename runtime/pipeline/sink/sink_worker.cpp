@@ -152,6 +152,7 @@ std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
 void SinkWorker::add_partition(PartitionClaim claim) {
   const LaneOptions options = lane_options(claim.assignment.topic.topic);
   partitions_.push_back(std::make_unique<SinkPartition>(session_, std::move(claim), options, descriptor_.version));
+  partitions_.back()->lane.isolate(context_.blocking_record->searched_range(partitions_.back()->assignment.ref));
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
     partitions_.back()->shown_at = status.partitions.size();
     partitions_.back()->show(status.partitions.emplace_back(), *context_.clock);

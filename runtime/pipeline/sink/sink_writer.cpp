@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/changes/records.hpp"
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
@@ -70,6 +71,7 @@ bool SinkWriter::write_next(Instant now) {
       reassign(partition);
       return true;
     }
+    if (partition.lane.isolated()) partition.lane.isolate(session_.context().blocking_record->searched_range(partition.assignment.ref));
     if (const auto verdict = partition.lane.settle_unsendable(window_of(partition))) {
       next_partition_ = (next_partition_ + i + 1) % partitions_.size();
       apply_result(partition, *verdict, now);
@@ -192,11 +194,35 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
     if (verdict.record_failure) status.last_error = partition.problem;
     status.bytes_out += verdict.taken_bytes;
   });
+  note_blocking_failure(partition, verdict);
   if (verdict.connector_failure) connector_failed(retry_, *verdict.connector_failure, now);
   if (verdict.stop) {
     // Broken plugins and bad configuration stay as they are: somebody has to look.
     session_.fail(*verdict.stop, /*restartable=*/false);
   }
+}
+
+void SinkWriter::note_blocking_failure(SinkPartition& partition, const LaneVerdict& verdict) {
+  if (!verdict.stop && !verdict.connector_failure && verdict.retries == 0) return;
+  const plugin::Outcome& failure = verdict.stop                ? *verdict.stop
+                                   : verdict.connector_failure ? *verdict.connector_failure
+                                                               : *verdict.record_failure;
+  if (failure.outcome_class == plugin::OutcomeClass::kCancelled || failure.code == kDeadLetterRatioCode || partition.reader.is_redrive())
+    return;
+  BlockingRecord& blocking = *session_.context().blocking_record;
+  Lane& lane = partition.lane;
+  if (const auto range = lane.failed_range()) blocking.write_failed(partition.assignment.ref, *range);
+  const client::LogRecord* const record = lane.first_failed();
+  if (record == nullptr || !lane.isolated() || !lane.isolated()->contains(record->offset)) return;
+  const UnblockedRecord found{.topic = partition.assignment.topic,
+                              .partition = partition.assignment.partition,
+                              .offset = record->offset,
+                              .problem = to_problem(failure, session_.context().clock->wall()),
+                              .is_change_event = changes::table_mention(record->record).has_value()};
+  if (!blocking.claim(found)) return;
+  session_.log().warn("offset {} of {}, partition {}, becomes a dead letter on request", found.offset, client::to_string(found.topic),
+                      found.partition);
+  lane.dead_letter_first_failed(failure);
 }
 
 void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
@@ -318,6 +344,7 @@ void SinkWriter::show(Instant now) {
   const auto consider = [&](Instant at) { retry_at = retry_at ? std::min(*retry_at, at) : at; };
   if (const RetrySchedule* retry = connector_retry()) consider(retry->due_at());
   for (const auto& partition : partitions_) {
+    session_.context().blocking_record->committed(partition->assignment.ref, partition->lane.progress().committed_next());
     if (const auto record = partition->lane.holdup()) consider(record->due_at);
     for (const RetrySchedule* retry : partition->store_retries()) {
       if (retry->attempts() > 0) consider(retry->due_at());

@@ -58,6 +58,8 @@ class SinkWriter {
   // Revokes and assigns a partition whose order was broken by a failure.
   void reassign(SinkPartition& partition);
   void apply_result(SinkPartition& partition, const LaneVerdict& verdict, Instant now);
+  // Tells BlockingRecord of a failure that holds up the partition, and dead-letters the record that a search was looking for.
+  void note_blocking_failure(SinkPartition& partition, const LaneVerdict& verdict);
   void connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now);
   void end_outage();
   [[nodiscard]] bool flush_due(Instant now) const;

@@ -84,6 +84,7 @@ Crew::Crew(const WorkerContext& context, bool paused, const std::optional<plugin
     own.conditions = conditions_;
     own.secret_state = secret_state;
     own.latencies = latencies_;
+    own.blocking_record = blocking_record_;
     own.share = {index, count};
     own.dead_letters = dead_letters;
     own.outcomes = outcomes;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <vector>
 
+#include "runtime/pipeline/sink/blocking_record.hpp"
 #include "runtime/pipeline/supervisor/runner.hpp"
 
 namespace sluice::pipeline {
@@ -24,6 +25,7 @@ class Crew {
   [[nodiscard]] Epoch placement() const { return first().placement(); }
   [[nodiscard]] ConnectorStatus snapshot() const;
   [[nodiscard]] ConditionStore& conditions() const { return *conditions_; }
+  [[nodiscard]] BlockingRecord& blocking_record() const { return *blocking_record_; }
   [[nodiscard]] bool paused() const { return first().paused(); }
   void set_paused(bool paused) const;
   [[nodiscard]] bool is_restarting() const;
@@ -33,6 +35,7 @@ class Crew {
   std::shared_ptr<SplitRoster> roster_;
   std::shared_ptr<ConditionStore> conditions_;
   std::shared_ptr<StageLatencies> latencies_ = std::make_shared<StageLatencies>();
+  std::shared_ptr<BlockingRecord> blocking_record_ = std::make_shared<BlockingRecord>();
   std::shared_ptr<TransformStatus> transform_status_;
   std::vector<std::shared_ptr<Runner>> runners_;
 };

@@ -445,8 +445,11 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
 }
 
 Result<void> Supervisor::seek(const std::string& key, const SeekTarget& target) {
-  return impl_->move(key,
-                     [&](const Crew& crew, bool& begun) { return pipeline::seek(*impl_->options.store, crew.config(), target, begun); });
+  return impl_->move(key, [&](const Crew& crew, bool& begun) {
+    auto moved = pipeline::seek(*impl_->options.store, crew.config(), target, begun);
+    if (begun) crew.blocking_record().forget();
+    return moved;
+  });
 }
 
 Result<void> Supervisor::import_states(const std::string& key, const ImportedStates& states) {

@@ -14,6 +14,7 @@
 #include "core/base/result.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/pipeline/sink/blocking_record.hpp"
 #include "runtime/pipeline/sink/seek.hpp"
 #include "runtime/pipeline/source/state_choice.hpp"
 #include "runtime/pipeline/source/state_import.hpp"
@@ -51,7 +52,8 @@ enum class Errc : std::uint8_t {
   kNotMovable,
   kNoSuchCondition,
   kConditionsNotStored,
-  kPluginRejected
+  kPluginRejected,
+  kNotBlocked
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
@@ -152,6 +154,10 @@ class Supervisor {
   // Lets a sink go on somewhere else in the log, and restarts it there; a paused one stays paused. Errors: those of pipeline::seek and
   // restart.
   [[nodiscard]] Result<void> seek(const std::string& key, const SeekTarget& target);
+  // Restarts a sink whose last write failed, and makes a dead letter of the first record of that write which fails alone. Returns nothing
+  // if all of them were delivered instead. Blocks for up to 30 s. Errors: kNotBlocked; base.invalid_argument for a change event; kBusy
+  // after that time; those of restart.
+  [[nodiscard]] Result<std::optional<UnblockedRecord>> unblock(const std::string& key, const std::stop_token& stop);
   // kTopicInUse if a connector reads the topic, writes it or keeps its dead letters there, be it disabled. One whose file was rejected is
   // not asked: nobody knows what it names.
   [[nodiscard]] Result<void> check_unused(const client::TopicName& topic) const;

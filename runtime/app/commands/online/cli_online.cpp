@@ -218,6 +218,8 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
                                                                : "Restart a connector and reload its plugin";
     add_for_key(group, action, help, [&line, &key, action](const Console& c) { return connector_action(c, line.server, key, action); });
   }
+  add_for_key(group, "unblock", "Make a dead letter of the record that blocks a sink",
+              [&](const Console& c) { return connector_unblock(c, line.server, key); });
   auto& seek = line.make<ConnectorSeek>();
   CLI::App* command = add_remote_command(group, line, "seek", "Reset a sink's offsets",
                                          [&](const Console& c) { return connector_seek(c, line.server, seek); });

@@ -37,4 +37,18 @@ Result<ExitCode> connector_acknowledge(const Console& console, const ServerOptio
   return ExitCode::kOk;
 }
 
+Result<ExitCode> connector_unblock(const Console& console, const ServerOptions& server, const std::string& key) {
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_TRY(const auto response, remote.post(connector_target(key) + "/unblock", boost::json::object()));
+  const boost::json::value& record = value_field(response, "dead_lettered");
+  std::string text = fmt::format("{} delivered the records one at a time, so none became a dead letter\n", key);
+  if (record.is_object()) {
+    text = fmt::format("{}: offset {} of {}, partition {}, is now a dead letter: {}\nAfter you fix the cause, run `sluice dlq retry {}`.\n",
+                       key, text_field(record, "offset"), text_field(record, "topic"), text_field(record, "partition"),
+                       text_field(value_field(record, "error"), "text"), key);
+  }
+  console.print_result(response, text);
+  return ExitCode::kOk;
+}
+
 }  // namespace sluice::app

@@ -21,4 +21,6 @@ namespace sluice::app {
 [[nodiscard]] Result<ExitCode> connector_acknowledge(const Console& console, const ServerOptions& server, const std::string& key,
                                                      const std::optional<std::string>& code);
 
+[[nodiscard]] Result<ExitCode> connector_unblock(const Console& console, const ServerOptions& server, const std::string& key);
+
 }  // namespace sluice::app

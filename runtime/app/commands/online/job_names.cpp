@@ -47,6 +47,7 @@ constexpr auto kJobCommands = std::to_array<JobCommand>({
     {"connector", "show", ChosenEnds::kAll, JobOutput::kParagraphs, "VERSION"},
     {"connector", "delete", ChosenEnds::kAll, JobOutput::kParagraphs, "--expected-version"},
     {"connector", "audit", ChosenEnds::kSinks, JobOutput::kHeadings},
+    {"connector", "unblock", ChosenEnds::kSinks, JobOutput::kOne},
     {"connector", "seek", ChosenEnds::kSinks, JobOutput::kOne},
     {"connector", "snapshot", ChosenEnds::kSources, JobOutput::kOne},
     {"state", "show", ChosenEnds::kSources, JobOutput::kOne},
