@@ -213,7 +213,8 @@ class ConnectorReader {
     resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
-    const Safeguards safeguards = plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, reading_.findings) : Safeguards();
+    const Safeguards safeguards =
+        plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, written_config_json_, reading_.findings) : Safeguards();
     const bool node_local = plugin && (plugin->node_local || safeguards.has_local_setting);
     check_pinned_node(daemon_, tree, node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
@@ -408,6 +409,7 @@ class ConnectorReader {
     validate(written, *schema, settings_table(written.origin), findings);
     settings_.merge(resolve_settings(document, wrapper));
     const std::filesystem::path directory = std::filesystem::path(reading_.file).parent_path();
+    written_config_json_ = boost::json::serialize(tree_to_json(written));
     plugin_config_ = to_plugin_config(resolve_plugin_paths(written, plugin.config_schema_json, directory), findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
     const std::size_t before = findings.size();
@@ -427,6 +429,7 @@ class ConnectorReader {
   bool is_untranslated_ = false;
   Secrets secrets_;
   PluginConfig plugin_config_;
+  std::string written_config_json_;  // with relative paths
   ResolvedSettings settings_;
 };
 

@@ -21,7 +21,6 @@ namespace sluice::config {
 namespace {
 
 constexpr std::size_t kReferencedFilesMax = 1000;
-constexpr std::uint64_t kCredentialBytesMax = 4U << 20U;
 // For settings that no schema declares as paths, such as librdkafka's properties.
 constexpr std::array kCredentialKeyEndings{"ca_file",      "cert_file",    "key_file",          "crl_file",
                                            "ca.location",  "crl.location", "keystore.location", "certificate.location",
@@ -32,37 +31,14 @@ bool is_readable_file(const std::filesystem::path& file) {
   return std::filesystem::is_regular_file(file, ignored);  // reading a pipe would block, or take the plugin's input
 }
 
-// DER and PKCS #12 files are one ASN.1 sequence, whose header gives the length of the rest in two bytes.
-bool is_der_sequence(std::string_view bytes) {
-  if (bytes.size() < 4 || !bytes.starts_with("\x30\x82")) return false;
-  return bytes.size() == 4 + (std::size_t{static_cast<unsigned char>(bytes[2])} << 8U | static_cast<unsigned char>(bytes[3]));
-}
-
-// A declared path may also be an input or an output, whose changes must not restart the connector. Only the contents tell them apart.
-bool holds_credential(const std::filesystem::path& file) {
-  std::error_code ignored;
-  if (!is_readable_file(file) || std::filesystem::file_size(file, ignored) > kCredentialBytesMax) return false;
-  const auto contents = files::read(file, kCredentialBytesMax);
-  if (!contents) return false;
-  const std::string_view bytes = *contents;
-  const bool is_pem = bytes.starts_with("-----BEGIN ") || bytes.starts_with("\xEF\xBB\xBF-----BEGIN ") || bytes.contains("\n-----BEGIN ");
-  const bool is_key_in_json = bytes.contains("\"-----BEGIN PRIVATE KEY-----");
-  const bool is_java_keystore = bytes.starts_with("\xFE\xED\xFE\xED") || bytes.starts_with("\xCE\xCE\xCE\xCE");
-  const bool is_keytab = bytes.starts_with(std::string_view("\x05\x02\x00\x00", 4));
-  return is_pem || is_key_in_json || is_java_keystore || is_keytab || is_der_sequence(bytes);
-}
-
 class FileCollector {
  public:
   explicit FileCollector(const AllowList* allowed) : allowed_(allowed) {}
 
   // Returns false if the file is already known or must not be read.
   bool add(const std::string& setting, const std::filesystem::path& file) {
-    return may_add(file) && found_.emplace(setting, file.string()).second;
-  }
-
-  void add_if_credential(const std::string& setting, const std::filesystem::path& file) {
-    if (may_add(file) && holds_credential(file)) add(setting, file);
+    if (found_.size() >= kReferencedFilesMax || (allowed_ != nullptr && check_path(*allowed_, file.string()))) return false;
+    return found_.emplace(setting, file.string()).second;
   }
 
   void add_settings(const boost::json::value& value, const std::string& setting, const std::filesystem::path& directory) {
@@ -91,10 +67,6 @@ class FileCollector {
   }
 
  private:
-  [[nodiscard]] bool may_add(const std::filesystem::path& file) const {
-    return found_.size() < kReferencedFilesMax && (allowed_ == nullptr || !check_path(*allowed_, file.string()));
-  }
-
   // Protobuf resolves imports against the main file, and FlatBuffers against the including file.
   void add_schema(const std::string& setting, const std::filesystem::path& main_file, const std::filesystem::path& file) {
     if (!add(setting, file) || !is_readable_file(file)) return;
@@ -120,6 +92,16 @@ class FileCollector {
 };
 
 }  // namespace
+
+// The contents must not decide: closing a file drops the locks that a plugin in this process holds on it, such as SQLite's.
+bool is_credential_file(const std::filesystem::path& file) {
+  constexpr std::array kExtensions{".pem", ".crt", ".cer", ".cert", ".der",    ".key",      ".crl",
+                                   ".p8",  ".p12", ".pfx", ".jks",  ".keytab", ".keystore", ".truststore"};
+  constexpr std::array kSshKeys{"id_rsa", "id_ecdsa", "id_ed25519"};
+  std::string extension = file.extension().string();
+  for (char& c : extension) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return std::ranges::count(kExtensions, extension) > 0 || std::ranges::count(kSshKeys, file.filename().string()) > 0;
+}
 
 std::string file_version(const std::filesystem::path& file) {
   if (!is_readable_file(file)) return {};
@@ -149,8 +131,9 @@ std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, std:
   FileCollector files(allowed);
   boost::system::error_code absent;
   files.add_settings(boost::json::parse(config.plugin_config_json, absent), settings_table(config.origin), {});
-  for (const auto& [setting, path] : declared_paths(config.plugin_config_json, plugin_schema_json, settings_table(config.origin)))
-    files.add_if_credential(setting, path);
+  for (const auto& [setting, path] : declared_paths(config.plugin_config_json, plugin_schema_json, settings_table(config.origin))) {
+    if (is_credential_file(path)) files.add(setting, path);
+  }
   files.add_settings(boost::json::parse(config.transforms_json, absent), "", std::filesystem::path(config.origin.file).parent_path());
   for (const std::string& path : secret_files) files.add(std::string(kSecretFileSetting), path);
   return files.with_versions();

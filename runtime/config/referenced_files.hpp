@@ -12,6 +12,9 @@
 
 namespace sluice::config {
 
+// Whether the name is that of a certificate, a key, a keystore or a keytab.
+[[nodiscard]] bool is_credential_file(const std::filesystem::path& file);
+
 // A checksum of the contents, for use inside this process only. Empty unless `file` is a readable regular file.
 [[nodiscard]] std::string file_version(const std::filesystem::path& file);
 

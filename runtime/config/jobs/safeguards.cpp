@@ -15,6 +15,7 @@
 #include "runtime/base/url_secrets.hpp"
 #include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/jobs/server_identity.hpp"
+#include "runtime/config/referenced_files.hpp"
 #include "runtime/config/tree_json.hpp"
 
 namespace sluice::config {
@@ -69,14 +70,19 @@ OriginDigest origin_digest(std::string_view path, const json::value& value, cons
 }
 
 // How a setting counts towards the origin of a source that declares none.
-enum class OriginRole : std::uint8_t { kNone, kAlways, kIfAddress };
+enum class OriginRole : std::uint8_t { kNone, kAlways, kIfAddress, kPath };
 
-// A credential is rotated and a list is extended while the data stays the same, unless they hold an address.
+bool names_login(std::string_view name) {
+  constexpr std::array kEndings{"user", "username", "user_name", "login", "client_id", "key_id"};
+  return std::ranges::any_of(kEndings, [&](const char* ending) { return name.ends_with(ending); });
+}
+
+// Users rotate a credential and extend a list while the data stays the same.
 OriginRole origin_role(std::string_view name, json::object schema) {
-  if (schema["format"] == "sluice-duration" || schema["format"] == "sluice-size") return OriginRole::kNone;
-  if (schema["type"] == "array" || schema["writeOnly"] == true || is_secret_name(name)) return OriginRole::kIfAddress;
-  if (name == "username" || name == "user") return OriginRole::kNone;
-  return schema["type"] == "string" || schema["type"] == "integer" ? OriginRole::kAlways : OriginRole::kNone;
+  if (schema["format"] == "sluice-duration" || schema["format"] == "sluice-size" || names_login(name)) return OriginRole::kNone;
+  if (schema["format"] == "sluice-path" || schema["format"] == "sluice-path-pattern") return OriginRole::kPath;
+  if (schema["writeOnly"] == true || is_secret_name(name)) return OriginRole::kIfAddress;
+  return schema["type"] == "string" || schema["type"] == "integer" || is_host_setting(name) ? OriginRole::kAlways : OriginRole::kNone;
 }
 
 // Adds the required settings of `table`, and at the top level an address that has a default.
@@ -96,7 +102,8 @@ void add_implied_origin(json::object table, const std::string& prefix, std::map<
   }
 }
 
-SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& declaration, const json::object& settings) {
+SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& declaration, const json::object& settings,
+                           const json::object& written) {
   const json::object schemas = setting_schemas(source);
   std::map<std::string, OriginRole> roles;
   if (declaration.origin) {
@@ -109,6 +116,13 @@ SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& 
   const std::string user = username.is_string() ? std::string(username.get_string()) : "";
   SourceOrigin origin;
   for (const auto& [path, role] : roles) {
+    if (role == OriginRole::kPath) {
+      // As written, so that a job can move with its files. A declared path is absolute, so the two must not be compared.
+      const json::value file = effective_setting(written, schemas, path);
+      if (file.is_string() && !is_credential_file(std::string(file.get_string())))
+        origin[path + " setting"] = origin_digest(path, file, user);
+      continue;
+    }
     OriginDigest digest = origin_digest(path, effective_setting(settings, schemas, path), user);
     if (role == OriginRole::kAlways || !digest.hosts.empty()) origin[path] = std::move(digest);
   }
@@ -118,7 +132,7 @@ SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& 
 }  // namespace
 
 Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plugin, const Tree& connector, std::string_view settings_json,
-                         std::vector<Finding>& findings) {
+                         std::string_view written_json, std::vector<Finding>& findings) {
   const json::object settings = as_settings_table(json::value(settings_json));
   const JobDeclaration declaration = declaration_for_settings(plugin, settings).value_or(JobDeclaration());
   const Tree* const written = connector.find("edition");
@@ -126,7 +140,8 @@ Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plug
   const bool enforces = edition != nullptr && *edition >= kSafeguardsEdition;
 
   Safeguards out;
-  if (plugin.type == ConnectorType::kSource) out.origin = source_origin(plugin, declaration, settings);
+  if (plugin.type == ConnectorType::kSource)
+    out.origin = source_origin(plugin, declaration, settings, as_settings_table(json::value(written_json)));
   out.stops_at_new_origin = enforces && !out.origin.empty();
   out.stops_at_truncation = enforces && declaration.acknowledges;
   const bool may_move = connector.find("node") == nullptr && (daemon.kafka || (daemon.cluster && daemon.cluster->members.size() > 1));

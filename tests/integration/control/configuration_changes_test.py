@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A change to the configuration either takes effect at a reload, or is named in the output and the metrics."""
+import contextlib
 import http.client
 import shutil
 import signal
+import sqlite3
 import ssl
 import unittest
 from pathlib import Path
@@ -99,17 +101,17 @@ class ConfigurationChanges(unittest.TestCase):
         wait_for(lambda: self.daemon.delivered("out") == 1, "a delivery with the new CA")
         self.assertEqual((self.metrics(CHANGED), self.actions()), ([0], ["unchanged"]))
 
-    def test_a_reload_watches_every_declared_path_that_holds_a_credential(self):
+    def test_a_reload_watches_every_declared_path_of_a_credential(self):
         self.prepare()
         self.daemon.write("shop.py", SHOP)
-        self.daemon.write("journal", "first\n")
+        self.daemon.write("journal", "-----BEGIN CERTIFICATE-----\n")
 
         def renew_der():
-            (self.root / "ca.bin").write_bytes(ssl.PEM_cert_to_DER_cert(Path(make_certificate(self.root, "other")[0]).read_text()))
+            (self.root / "ca.DER").write_bytes(ssl.PEM_cert_to_DER_cert(Path(make_certificate(self.root, "other")[0]).read_text()))
 
         make_certificate(self.root, "me")
         renew_der()
-        paths = 'identity = "../me.pem"\ntrusted = ["../ca.bin"]\njournal = "../journal"'
+        paths = 'identity = "../me.pem"\ntrusted = ["../ca.DER"]\njournal = "../journal"'
         self.start("out", connector("out", "shop_sink", "s/t", config=paths).replace("shop_sink", str(self.root / "shop.py")))
         self.produce("second")
         wait_for(lambda: self.daemon.delivered("out") == 1, "the record")
@@ -117,6 +119,19 @@ class ConfigurationChanges(unittest.TestCase):
         for renew in renew_der, lambda: make_certificate(self.root, "me"):
             renew()
             self.assertEqual((self.metrics(CHANGED), self.actions(), self.actions()), ([1], ["changed"], ["unchanged"]))
+
+    def test_a_reload_leaves_the_locks_of_a_database_file_alone(self):
+        self.prepare()
+        self.start("out", connector("out", "sqlite_sink", "s/t", config='path = "../out.db"\ntable = "t"'))
+
+        def rows_after(count):
+            self.produce(f'{{"id": {count}}}')
+            wait_for(lambda: self.daemon.delivered("out") == count, "the record")
+            self.assertEqual(self.actions(), ["unchanged"])
+            with contextlib.closing(sqlite3.connect(self.root / "out.db")) as reader:  # without the sink's lock, it deletes the WAL
+                return reader.execute("SELECT count(*) FROM t").fetchone()[0]
+
+        self.assertEqual([rows_after(1), rows_after(2)], [1, 2])
 
     def test_a_half_replaced_certificate_leaves_the_listener_running(self):
         self.prepare()

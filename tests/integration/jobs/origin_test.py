@@ -35,7 +35,9 @@ class Keys(sluice.Settings):
     tenant: int = sluice.setting("A number.")
     region: Region = sluice.setting("A table.")
     dsn: sluice.Secret = sluice.setting("An address with a password.")
-    mirrors: list[str] = sluice.setting("Addresses.")
+    brokers: list[str] = sluice.setting("Addresses.")
+    client_id: str = sluice.setting("A credential.")
+    identity: pathlib.Path = sluice.setting("A credential.")
     username: str = sluice.setting("A credential.")
     api_token: str = sluice.setting("A credential that is not declared secret.")
     pin: sluice.Secret = sluice.setting("A credential.")
@@ -127,17 +129,21 @@ class Origin(unittest.TestCase):
 
     def test_the_required_settings_are_the_origin_unless_one_is_declared(self):
         self.daemon.write("shop.py", UNDECLARED)
-        first = dict(directory="a", tenant=1, region={"zone": "a"}, dsn="ldap://me:one@a/x", mirrors=["https://a"], username="a", api_token="a",
-                     pin="first-pin", resources=["a"], wait="1s")
+        first = dict(directory="a", tenant=1, region={"zone": "a"}, dsn="ldap://me:one@a/x", brokers=["a"], username="a", api_token="a",
+                     client_id="a", identity="a.pem", pin="first-pin", resources=["https://a/1"], wait="1s")
 
         def source(**changes):
             return job_section("source", str(self.daemon.root / "shop.py"), **first | changes)
 
         self.drain(source())
-        self.drain(source(dsn="ldap://me:two@a/x", mirrors=["https://a", "https://b"], username="b", api_token="b", pin="second-pin",
-                          resources=["a", "b"], wait="2s", host="127.0.0.1", size=2))
-        moved = source(directory="b", tenant=2, region={"zone": "b"}, dsn="ldap://me:two@b/x", mirrors=["https://c"], host="b")
-        self.assertIn("directory and dsn and host and mirrors and region.zone and tenant changed", self.drain(moved, code=1))
+        self.drain(source(dsn="ldap://me:two@a/x", brokers=["a", "b"], username="b", api_token="b", client_id="b", identity="b.pem",
+                          pin="second-pin", resources=["https://a/1", "https://a/2"], wait="2s", host="127.0.0.1", size=2))
+        self.daemon.config.write_text('connectors_dir = "moved"\n' + self.daemon.config.read_text().replace("connectors_dir", "# connectors_dir"))
+        (self.daemon.root / "connectors.d").rename(self.daemon.root / "moved")
+        self.assertNotIn("changed", self.daemon.cli("run", "--until-drained"))
+        (self.daemon.root / "connectors.d").symlink_to("moved")
+        moved = source(directory="b", tenant=2, region={"zone": "b"}, dsn="ldap://me:two@b/x", brokers=["c"], host="b")
+        self.assertIn("brokers and directory setting and dsn and host and region.zone and tenant changed", self.drain(moved, code=1))
         self.delivers("a")
 
     def test_an_older_edition_warns_and_keeps_its_behaviour(self):
