@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <new>
 #include <string>
 
 #include "thunk.hpp"
@@ -41,7 +42,8 @@ FatalError bug_at_record(const Batch& batch, const Record& record, const char* w
   return {"plugin.exception",
           std::string(detail::describe_uncaught("push", what, buffer)) + " (offset " + std::to_string(record.offset()) + " of " +
               std::string(batch.stream()) + '/' + std::string(batch.topic()) + ", partition " + std::to_string(batch.partition()) + ')',
-          {.hint = "Fix the plugin and restart the connector, or run `sluice connector unblock` to make this record a dead letter."}};
+          {.hint = "Fix the plugin and restart the connector, or run `sluice connector unblock JOB` while the daemon runs, to make this "
+                   "record a dead letter."}};
 }
 
 }  // namespace
@@ -89,8 +91,10 @@ void ChunkedSink::deliver(const Batch& batch, std::span<const Record> chunk, Wri
     return;
   } catch (const std::exception& bug) {
     // A bug may strike after the chunk was stored, and a sink with its own positions must not store it twice.
-    if (detail::is_library_exception() || keeps_offsets_whole_) throw;
+    if (detail::is_library_exception() || keeps_offsets_whole_ || dynamic_cast<const std::bad_alloc*>(&bug) != nullptr) throw;
+    const std::size_t end = result.accepted() + chunk.size();
     if (!bisect()) throw bug_at_record(batch, chunk.front(), bug.what());
+    if (result.accepted() == end) throw;  // no record is the cause, but the bug must not go unnoticed
     return;
   }
   half_ = 0;

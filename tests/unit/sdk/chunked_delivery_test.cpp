@@ -116,6 +116,17 @@ TEST_F(ChunkedDelivery, StopsAtTheRecordThatMeetsABug) {
   EXPECT_NE(report.failure->text.find("(offset 3 of "), std::string::npos) << report.failure->text;
 }
 
+TEST_F(ChunkedDelivery, StopsAfterABugThatNoSingleRecordCauses) {
+  script_.on_push = [this](const std::string& /*payload*/) {
+    if (script_.pushes.back() > 2) throw std::logic_error("a bug");
+  };
+  start();
+  const WriteReport report = write({"a", "b", "c", "d", "e"});
+  EXPECT_EQ(report.durable_next, 4U);
+  ASSERT_TRUE(report.failure);
+  EXPECT_EQ(report.failure->code, "plugin.exception");
+}
+
 TEST_F(ChunkedDelivery, DoesNotBisectAfterALibrarysException) {
   script_.on_push = [](const std::string& /*payload*/) { throw std::runtime_error("connection lost"); };
   start();

@@ -26,9 +26,10 @@ class ChunkedSink : public Sink {
   [[nodiscard]] Context& context() const { return context_; }
 
   // Stores all the records or none, and returns when they are durable. After a RecordError the chunk is bisected until the rejected record
-  // is alone, which also splits a request that was too large. A bug, such as a std::logic_error, stops the sink at its record. With
-  // own_positions, the parts that a transform made from one record come in one call, even above the limits, because the sink could not
-  // resume between them. All records of a call have the same Batch::origin_of, also if they are retried dead letters.
+  // is alone, which also splits a request that was too large. A bug, such as a std::logic_error, stops the sink at its record, or with
+  // own_positions at its chunk. With own_positions, the parts that a transform made from one record come in one call, even above the
+  // limits, because the sink could not resume between them. All records of a call have the same Batch::origin_of, also if they are retried
+  // dead letters.
   virtual void push(const Batch& batch, std::span<const Record> records) = 0;
 
  private:
