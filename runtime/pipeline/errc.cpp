@@ -44,9 +44,13 @@ const ErrorInfo& error_info(Errc code) {
                 "The plugin file on disk cannot run this connector, so the connector was not restarted. The message gives the reason. Fix "
                 "the plugin or put the previous file back, then run `sluice reload`."},
       ErrorInfo{"pipeline.not_blocked", ErrorKind::kConflict,
-                "The sink has no failed write, so no record can be the cause. `sluice connector why KEY` shows what it is waiting for."},
+                "The sink has no failed write to search for a record. `sluice connector why KEY` shows what it is waiting for."},
+      ErrorInfo{
+          "pipeline.not_unblocked", ErrorKind::kConflict,
+          "The search for the blocking record did not finish. If it ran out of time, repeat the command to continue it. Otherwise fix "
+          "the error that the message names."},
   };
-  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kNotBlocked) + 1);
+  static_assert(kTable.size() == static_cast<std::size_t>(Errc::kNotUnblocked) + 1);
   const auto index = static_cast<std::size_t>(code);
   SLUICE_ASSERT(index < kTable.size(), "code {}", index);
   return kTable[index];

@@ -37,10 +37,11 @@ struct SinkPartition {
   PartitionReader reader;
   OffsetCommitter committer;
   DeadLetterSender dead_letters;
-  bool commits;                    // see PartitionClaim
-  bool assigned = true;            // false between a revoke and the next assign
-  std::size_t shown_at = 0;        // index in ConnectorStatus::partitions
-  std::optional<Problem> problem;  // of the record that failed last
+  bool commits;                     // see PartitionClaim
+  bool assigned = true;             // false between a revoke and the next assign
+  bool has_claimed_record = false;  // see BlockingRecord::claim; until its dead letter is stored
+  std::size_t shown_at = 0;         // index in ConnectorStatus::partitions
+  std::optional<Problem> problem;   // of the record that failed last
 };
 
 }  // namespace sluice::pipeline

@@ -65,13 +65,14 @@ bool SinkWriter::step(Instant start) {
 bool SinkWriter::write_next(Instant now) {
   const std::uint64_t allowed = rate_.available(now);
   if (allowed == 0) return false;
+  is_searching_ = is_searching_ && follow_search();
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
     SinkPartition& partition = *partitions_[(next_partition_ + i) % partitions_.size()];
+    if (is_searching_ && !partition.lane.isolated()) continue;  // its failure could end the session
     if (partition.lane.order_broken() || !partition.assigned) {
       reassign(partition);
       return true;
     }
-    if (partition.lane.isolated()) partition.lane.isolate(session_.context().blocking_record->searched_range(partition.assignment.ref));
     if (const auto verdict = partition.lane.settle_unsendable(window_of(partition))) {
       next_partition_ = (next_partition_ + i + 1) % partitions_.size();
       apply_result(partition, *verdict, now);
@@ -211,18 +212,30 @@ void SinkWriter::note_blocking_failure(SinkPartition& partition, const LaneVerdi
     return;
   BlockingRecord& blocking = *session_.context().blocking_record;
   Lane& lane = partition.lane;
-  if (const auto range = lane.failed_range()) blocking.write_failed(partition.assignment.ref, *range);
+  const Problem problem = to_problem(failure, session_.context().clock->wall());
   const client::LogRecord* const record = lane.first_failed();
-  if (record == nullptr || !lane.isolated() || !lane.isolated()->contains(record->offset)) return;
-  const UnblockedRecord found{.topic = partition.assignment.topic,
-                              .partition = partition.assignment.partition,
-                              .offset = record->offset,
-                              .problem = to_problem(failure, session_.context().clock->wall()),
-                              .is_change_event = changes::table_mention(record->record).has_value()};
-  if (!blocking.claim(found)) return;
-  session_.log().warn("offset {} of {}, partition {}, becomes a dead letter on request", found.offset, client::to_string(found.topic),
-                      found.partition);
-  lane.dead_letter_first_failed(failure);
+  const bool concerns_record = failure.outcome_class != plugin::OutcomeClass::kInvalidConfig && !failure.retry_after;
+  if (record != nullptr && concerns_record && lane.isolated() && lane.isolated()->contains(record->offset)) {
+    const UnblockedRecord found{partition.assignment.topic, partition.assignment.partition, record->offset, problem};
+    if (blocking.claim(found, changes::table_mention(record->record).has_value())) {
+      session_.log().warn("offset {} of {}, partition {}, becomes a dead letter on request", found.offset, client::to_string(found.topic),
+                          found.partition);
+      lane.dead_letter_first_failed(failure);
+      partition.has_claimed_record = true;
+      return;
+    }
+  }
+  if (const auto range = lane.failed_range()) blocking.write_failed(partition.assignment.ref, {*range, problem, verdict.stop.has_value()});
+  if (verdict.stop && lane.isolated()) blocking.give_up("it has stopped with another error: " + problem.text);
+}
+
+bool SinkWriter::follow_search() {
+  bool is_searching = false;
+  for (const auto& partition : partitions_) {
+    if (partition->lane.isolated()) partition->lane.isolate(session_.context().blocking_record->searched_range(partition->assignment.ref));
+    is_searching = is_searching || partition->lane.isolated();
+  }
+  return is_searching;
 }
 
 void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
@@ -344,6 +357,8 @@ void SinkWriter::show(Instant now) {
   const auto consider = [&](Instant at) { retry_at = retry_at ? std::min(*retry_at, at) : at; };
   if (const RetrySchedule* retry = connector_retry()) consider(retry->due_at());
   for (const auto& partition : partitions_) {
+    if (partition->lane.doomed().empty() && std::exchange(partition->has_claimed_record, false))
+      session_.context().blocking_record->dead_letter_stored();
     session_.context().blocking_record->committed(partition->assignment.ref, partition->lane.progress().committed_next());
     if (const auto record = partition->lane.holdup()) consider(record->due_at);
     for (const RetrySchedule* retry : partition->store_retries()) {

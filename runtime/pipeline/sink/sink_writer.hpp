@@ -60,6 +60,8 @@ class SinkWriter {
   void apply_result(SinkPartition& partition, const LaneVerdict& verdict, Instant now);
   // Tells BlockingRecord of a failure that holds up the partition, and dead-letters the record that a search was looking for.
   void note_blocking_failure(SinkPartition& partition, const LaneVerdict& verdict);
+  // Ends the isolation of records when the search has ended. Returns whether it is still running.
+  [[nodiscard]] bool follow_search();
   void connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now);
   void end_outage();
   [[nodiscard]] bool flush_due(Instant now) const;
@@ -88,6 +90,7 @@ class SinkWriter {
   RetrySchedule flush_retry_;                 // separate, because an accepted write does not show that flushing works again
   std::optional<Problem> connector_problem_;  // the reason for either retry
   bool failing_ = false;                      // a retry was logged, and no recovery since
+  bool is_searching_ = true;                  // a lane may be isolating records
   bool is_unproven_ = false;                  // this instance replaces a failed one, and has made nothing durable yet
 };
 

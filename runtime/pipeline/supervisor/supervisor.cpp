@@ -431,6 +431,7 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
   SLUICE_CHECK(check_not_retiring(key));
   if (crew.is_restarting()) return fail(Errc::kBusy, fmt::format("{} is already restarting", key));
   action_plugins.erase(key);
+  crew.blocking_record().forget();
   // What led to the restart is no judgement of what comes, and neither is what the old sessions still write.
   const auto outcomes = std::make_shared<OutcomeWindow>(crew.config().failure.dead_letter_ratio_max);
   // Whoever was replaced may have learned it anywhere, so a new tenure begins.
@@ -445,11 +446,8 @@ Result<void> Supervisor::Impl::restart(const std::string& key) {
 }
 
 Result<void> Supervisor::seek(const std::string& key, const SeekTarget& target) {
-  return impl_->move(key, [&](const Crew& crew, bool& begun) {
-    auto moved = pipeline::seek(*impl_->options.store, crew.config(), target, begun);
-    if (begun) crew.blocking_record().forget();
-    return moved;
-  });
+  return impl_->move(key,
+                     [&](const Crew& crew, bool& begun) { return pipeline::seek(*impl_->options.store, crew.config(), target, begun); });
 }
 
 Result<void> Supervisor::import_states(const std::string& key, const ImportedStates& states) {

@@ -53,7 +53,8 @@ enum class Errc : std::uint8_t {
   kNoSuchCondition,
   kConditionsNotStored,
   kPluginRejected,
-  kNotBlocked
+  kNotBlocked,
+  kNotUnblocked
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 
@@ -154,9 +155,8 @@ class Supervisor {
   // Lets a sink go on somewhere else in the log, and restarts it there; a paused one stays paused. Errors: those of pipeline::seek and
   // restart.
   [[nodiscard]] Result<void> seek(const std::string& key, const SeekTarget& target);
-  // Restarts a sink whose last write failed, and makes a dead letter of the first record of that write which fails alone. Returns nothing
-  // if all of them were delivered instead. Blocks for up to 30 s. Errors: kNotBlocked; base.invalid_argument for a change event; kBusy
-  // after that time; those of restart.
+  // Restarts a sink whose last write failed, and makes a dead letter of the record that causes it; see BlockingRecord. Returns nothing if
+  // all records were delivered instead. Blocks for up to 30 s. Errors: kNotBlocked, kNotUnblocked; those of restart.
   [[nodiscard]] Result<std::optional<UnblockedRecord>> unblock(const std::string& key, const std::stop_token& stop);
   // kTopicInUse if a connector reads the topic, writes it or keeps its dead letters there, be it disabled. One whose file was rejected is
   // not asked: nobody knows what it names.

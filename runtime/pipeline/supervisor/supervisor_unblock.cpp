@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <chrono>
+#include <thread>
+
 #include <fmt/format.h>
 
 #include "runtime/pipeline/sink/blocking_record.hpp"
@@ -10,11 +13,13 @@ namespace {
 constexpr std::chrono::seconds kUnblockWaitMax{30};
 constexpr std::chrono::milliseconds kUnblockWaitStep{100};
 
-Error unfinished_search(const ConnectorStatus& status, const std::optional<UnblockedRecord>& found) {
-  const std::string progress = found ? fmt::format("found the record at offset {}, but has not committed its dead letter", found->offset)
-                                     : "did not reach a record that fails";
+Error unfinished_search(const ConnectorStatus& status, const BlockingRecord::Search& search) {
+  if (!search.obstacle.empty()) return {Errc::kNotUnblocked, fmt::format("{} is still blocked: {}", status.key, search.obstacle)};
+  const std::string progress =
+      search.record ? fmt::format("found the record at offset {}, but has not committed its dead letter", search.record->offset)
+                    : "did not reach a record that fails in the same way";
   const std::string cause = status.last_error ? "; its last error: " + status.last_error->text : "";
-  return {Errc::kBusy, fmt::format("{} {} within {} s{}", status.key, progress, kUnblockWaitMax.count(), cause)};
+  return {Errc::kNotUnblocked, fmt::format("{} {} within {} s{}", status.key, progress, kUnblockWaitMax.count(), cause)};
 }
 
 }  // namespace
@@ -28,31 +33,28 @@ Result<std::optional<UnblockedRecord>> Supervisor::unblock(const std::string& ke
     if (!crew.blocking_record().has_failed_write()) return fail(Errc::kNotBlocked, fmt::format("no failed write blocks {}", key));
     if (!crew.blocking_record().begin_search()) return fail(Errc::kBusy, fmt::format("{} is already being unblocked", key));
     searching = crew;
-    restarts = true;
+    restarts = !crew.blocking_record().wait({});
     return {};
   });
   if (!searching) return fail(begun.error());
 
-  BlockingRecord& blocking = searching->blocking_record();
-  bool has_ended = false;
-  for (auto left = kUnblockWaitMax / kUnblockWaitStep; begun && !has_ended && left > 0 && !stop.stop_requested(); --left)
-    has_ended = blocking.wait(kUnblockWaitStep);
-  const std::optional<UnblockedRecord> found = blocking.end_search();
-  if (!begun) return fail(begun.error());
-  if (!has_ended) return fail(unfinished_search(searching->snapshot(), found));
-  if (!found) return std::nullopt;
-  if (found->is_change_event) {
-    return fail(
-        sluice::Errc::kInvalidArgument,
-        fmt::format(
-            "offset {} of {}, partition {}, is a change event, and a copy of its table would be wrong without it; fix its error: {}",
-            found->offset, client::to_string(found->topic), found->partition, found->problem.text));
+  const auto deadline = std::chrono::steady_clock::now() + kUnblockWaitMax;
+  const auto has_time = [&] { return !stop.stop_requested() && std::chrono::steady_clock::now() < deadline; };
+  while (begun && has_time() && !searching->blocking_record().wait(kUnblockWaitStep)) {
   }
+  const BlockingRecord::Search search = searching->blocking_record().end_search();
+  if (!begun) return fail(begun.error());
+  if (!search.is_complete) return fail(unfinished_search(searching->snapshot(), search));
+  if (!search.is_stored) return std::nullopt;
 
-  // The failure has stopped the sink or made it back off. A restart that is already under way is as good.
+  // The failure has stopped the sink or made it back off. Other workers may still be in the first restart.
+  while (searching->is_restarting() && has_time()) std::this_thread::sleep_for(kUnblockWaitStep);
   const std::lock_guard moving(impl_->move_mutex);
-  if (const auto restarted = impl_->restart(key); !restarted && !restarted.error().is(Errc::kBusy)) return fail(restarted.error());
-  return found;
+  if (const auto restarted = impl_->restart(key); !restarted) {
+    return fail(Errc::kNotUnblocked, fmt::format("offset {} is now a dead letter, but {} needs a restart: {}", search.record->offset, key,
+                                                 restarted.error().message()));
+  }
+  return search.record;
 }
 
 }  // namespace sluice::pipeline

@@ -19,6 +19,7 @@ class Keys(sluice.Settings):
 
 class Shop(sluice.ChunkedSink[Keys]):
     buffers = True
+    parallel = True
 
     def open(self):
         self.held = []
@@ -26,6 +27,12 @@ class Shop(sluice.ChunkedSink[Keys]):
     def push(self, batch, records):
         rows = [record.json() for record in records]
         bad = [row["id"] for row in rows if row.get("bad") and not (self.settings.directory / "fixed").exists()]
+        limited = self.settings.directory / f"limited-{rows[0]['id']}"
+        if self.settings.fails == "limit" and len(rows) == 1 and rows[0]["id"] == 2 and not limited.exists():
+            limited.touch()
+            raise sluice.ConnectorError("shop.refused", "too many requests", http_status=429)
+        if bad and self.settings.fails == "login":
+            raise sluice.ConnectorError("shop.refused", "wrong token", http_status=401)
         if bad and self.settings.fails == "crash":
             os._exit(9)
         if bad and self.settings.fails == "size" and len(rows) == 1:
@@ -43,10 +50,13 @@ class Shop(sluice.ChunkedSink[Keys]):
 
 
 class Unblock(unittest.TestCase):
-    def start(self, fails, bad=(5,), name="in.jsonl", **sink):
+    def prepare(self):
         self.daemon = self.enterContext(Daemon(BUILD))
         self.daemon.write("shop.py", SINK)
         self.daemon.write("out", "")
+
+    def start(self, fails, bad=(5,), name="in.jsonl", **sink):
+        self.prepare()
         self.daemon.write("in.jsonl", "".join(json.dumps({"id": id, "bad": "yes" if id in bad else None}) + "\n" for id in range(9)))
         self.daemon.write("in.csv", "id,bad\n" + "".join(f"{id},{'yes' if id in bad else ''}\n" for id in range(9)))
         self.daemon.deploy("items", "edition = 4\n" + job_section("source", "file_source", paths=[f"../{name}"]) +
@@ -84,6 +94,31 @@ class Unblock(unittest.TestCase):
     def test_a_refusal_that_looks_like_an_outage(self):
         self.start("outage", name="in.csv")
         self.assert_only_five_is_a_dead_letter("shop.refused")
+
+    def test_a_rate_limit_during_the_search_is_waited_out(self):
+        self.start("limit")
+        self.assert_only_five_is_a_dead_letter("shop.refused")
+        self.assertTrue((self.daemon.root / "limited-2").exists())
+
+    def test_a_refused_login_makes_no_dead_letter(self):
+        self.start("login")
+        wait_for(lambda: "wrong token" in self.daemon.cli("why", "items_sink"), "the failure")
+        self.assertIn("no record causes its error: wrong token", self.daemon.cli("connector", "unblock", "items", code=1))
+
+    def test_several_partitions_are_unblocked_one_by_one(self):
+        for workers in 1, 2:
+            with self.subTest(workers=workers):
+                self.prepare()
+                self.daemon.deploy("items", f'key = "items"\ntype = "sink"\nplugin = "{self.daemon.root / "shop.py"}"\nworkers = {workers}\n'
+                                   'streams = [{stream = "s", topic = "t", partitions = 2}]\nplugin_config = {directory = "..", fails = "fatal"}\n')
+                self.daemon.start()
+                wait_for(lambda: self.daemon.serving(["items"]), "the sink")
+                records = [{"partition": id // 3, "payload": json.dumps({"id": id, "bad": id % 3 == 1})} for id in range(6)]
+                self.daemon.cli("produce", "s/t", stdin="".join(json.dumps(record) + "\n" for record in records))
+                found = [self.unblock()["dead_lettered"] for _ in range(2)]
+                self.assertEqual(sorted((record["partition"], record["offset"]) for record in found), [(0, 1), (1, 1)])
+                wait_for(lambda: self.daemon.delivered("items") == 4, "the other records")
+                self.assertEqual({int(id) for id in self.daemon.read("out").split()}, {0, 2, 3, 5})
 
     def test_a_record_that_kills_the_plugins_process(self):
         self.start("crash")
