@@ -58,6 +58,7 @@ void Runner::run_sessions() {
       const std::lock_guard lock(mutex_);
       if (restart_) handover.reset();
       restart_ = false;
+      changed_.notify_all();
       if (stop_) return;
       if (config().type == config::ConnectorType::kSink) {
         sink_ = std::make_shared<SinkWorker>(context_);
@@ -142,6 +143,11 @@ std::weak_ptr<Worker> Runner::request_restart(Instant deadline, std::shared_ptr<
 bool Runner::is_restarting() const {
   const std::lock_guard lock(mutex_);
   return restart_;
+}
+
+void Runner::wait_restarted(Instant until) {
+  std::unique_lock lock(mutex_);
+  changed_.wait_until(lock, time_point_of(until), [&] { return !restart_ || stop_; });
 }
 
 void Runner::request_stop(Instant deadline) {

@@ -34,6 +34,8 @@ class Runner : public std::enable_shared_from_this<Runner> {
   [[nodiscard]] std::weak_ptr<Worker> request_restart(Instant deadline, std::shared_ptr<OutcomeWindow> outcomes,
                                                       std::shared_ptr<DeadLetterWriter> dead_letters);
   [[nodiscard]] bool is_restarting() const;
+  // Returns when the session of a requested restart has begun.
+  void wait_restarted(Instant until);
   void request_stop(Instant deadline);
   [[nodiscard]] bool wait_finished(Instant until);
   void cancel();

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <chrono>
-#include <thread>
 
 #include <fmt/format.h>
 
@@ -38,17 +37,16 @@ Result<std::optional<UnblockedRecord>> Supervisor::unblock(const std::string& ke
   });
   if (!searching) return fail(begun.error());
 
-  const auto deadline = std::chrono::steady_clock::now() + kUnblockWaitMax;
-  const auto has_time = [&] { return !stop.stop_requested() && std::chrono::steady_clock::now() < deadline; };
-  while (begun && has_time() && !searching->blocking_record().wait(kUnblockWaitStep)) {
-  }
+  const Instant deadline = impl_->now() + kUnblockWaitMax;
+  bool has_ended = !begun;
+  while (!has_ended && !stop.stop_requested() && impl_->now() < deadline) has_ended = searching->blocking_record().wait(kUnblockWaitStep);
   const BlockingRecord::Search search = searching->blocking_record().end_search();
   if (!begun) return fail(begun.error());
   if (!search.is_complete) return fail(unfinished_search(searching->snapshot(), search));
   if (!search.is_stored) return std::nullopt;
 
   // The failure has stopped the sink or made it back off. Other workers may still be in the first restart.
-  while (searching->is_restarting() && has_time()) std::this_thread::sleep_for(kUnblockWaitStep);
+  for (const auto& runner : searching->runners()) runner->wait_restarted(deadline);
   const std::lock_guard moving(impl_->move_mutex);
   if (const auto restarted = impl_->restart(key); !restarted) {
     return fail(Errc::kNotUnblocked, fmt::format("offset {} is now a dead letter, but {} needs a restart: {}", search.record->offset, key,
