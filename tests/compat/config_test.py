@@ -48,7 +48,7 @@ def edition_2_rules(declaration):
     rules["offers"] = {name: offer for name, offer in declaration.get("offers", {}).items() if name != "events"}  # wanted from edition 3 on
     rules["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= 2]
     rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()
-                         if variant.get("tables_edition", 2) <= 2 and variant.get("when") != LATER_FORMATS}
+                         if variant.get("edition", variant.get("tables_edition", 2)) <= 2 and variant.get("when") != LATER_FORMATS}
     for acceptance in (rules["accepts"] or {}).values():
         if "bson" in acceptance.get("wants", []):  # only such a later variant offers it
             acceptance["wants"].remove("bson")

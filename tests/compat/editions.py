@@ -22,7 +22,7 @@ def rules(declaration: Rules, edition: int) -> Rules:
     found["url"] = {name: value for name, value in declaration.get("url", {}).items() if name in ("schemes", "settings", "token", "below_path")}
     found["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= edition]
     found["variants"] = {name: rules(variant, edition) for name, variant in declaration.get("variants", {}).items()
-                         if variant.get("tables_edition", edition) <= edition}
+                         if variant.get("edition", variant.get("tables_edition", edition)) <= edition}
     return {name: value for name, value in found.items() if value}
 
 

@@ -76,6 +76,8 @@ class DeclarationReader {
     out.key_setting = text(root, "key_setting");
     if (const json::value edition = take(root, "tables_edition", json::kind::int64); edition.is_int64())
       out.tables_edition = edition.get_int64();
+    if (const json::value edition = take(root, "edition", json::kind::int64); edition.is_int64()) out.edition = edition.get_int64();
+    out.before_edition = table(root, "before_edition");
     if (root.contains("origin")) out.origin = texts(root, "origin");
     out.acknowledges = take(root, "acknowledges", json::kind::bool_) == true;
     json::object tables = table(root, "tables");
@@ -89,6 +91,7 @@ class DeclarationReader {
       offer.sends_changes = take(offer.file, "sends_changes", json::kind::bool_) == true;
       offer.when = table(offer.file, "when");
       offer.table_name = text(offer.file, "table_name");
+      offer.sinks = texts(offer.file, "sinks");
     }
   }
 

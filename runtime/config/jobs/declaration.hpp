@@ -38,6 +38,7 @@ struct JobOffer {
   bool sends_changes = false;  // instead of what it produces otherwise
   boost::json::object when{};  // the source's settings that it needs
   std::string table_name{};    // with one topic: the name template that stands in for a table's `{topic}`
+  std::vector<std::string> sinks{};  // if any: the offer applies unasked if every sink is one of these connectors and takes rows
 };
 
 // How the console opens the connector without leaving anything at its server.
@@ -107,6 +108,8 @@ struct JobDeclaration {
   std::vector<std::string> variants{};
   boost::json::object when{};       // of a variant: the plugin settings that select it in a job file
   std::int64_t tables_edition = 0;  // of a source's variant: the first edition whose jobs choose it for a sink that stores tables
+  std::int64_t edition = 0;         // of a source's variant: the first edition whose jobs choose it for every sink
+  boost::json::object before_edition{};  // with `edition`: a part of the source's file in an earlier job whose sink stores tables
 };
 
 // The offer through which a change source and a sink form a mirror.

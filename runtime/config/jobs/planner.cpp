@@ -199,6 +199,11 @@ std::vector<std::string> choose_offers(const JobMember& source, const std::vecto
   return chosen;
 }
 
+bool suits_every_sink(const JobOffer& offer, const std::vector<JobMember>& sinks, const std::vector<SinkTerms>& terms) {
+  return std::ranges::all_of(sinks, [&](const JobMember& sink) { return std::ranges::count(offer.sinks, sink.connector.id) > 0; }) &&
+         std::ranges::all_of(terms, [](const SinkTerms& sink) { return sink.kind == RecordKind::kRows; });
+}
+
 // Steps that only further sinks want run in those sinks, so that the first sink's records do not change.
 bool move_steps_to_sinks(const std::string& name, const JobOffer& offer, std::vector<SinkTerms>& terms) {
   if (!offer.file.contains("transforms") || !settings_of(offer.file).empty()) return false;
@@ -313,6 +318,9 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
     plan.routes_tables = false;
     one_topic_offer = name;
     table_name = offer.table_name;
+  }
+  for (const auto& [name, offer] : source.declaration.offers) {
+    if (suits_every_sink(offer, job.sinks, terms)) merge_patch(plan.source, offer.file);
   }
   plan_database_source(job, plan);
   for (const std::string& setting : source.declaration.unique_names)

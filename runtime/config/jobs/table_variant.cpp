@@ -30,18 +30,35 @@ std::string quoted_assignments(const json::object& settings) {
   return fmt::to_string(fmt::join(assignments, " and "));
 }
 
+bool writes_selecting_setting(const JobDeclaration& variant, const json::object& settings) {
+  return std::ranges::any_of(variant.when, [&](const auto& setting) { return settings.contains(setting.key()); });
+}
+
+void use_variant(JobMember& source, JobDeclaration variant, std::int64_t edition, const json::object& settings) {
+  merge_patch(source.base, json::object{{"plugin_config", variant.when}});
+  merge_patch(source.base, default_settings(variant, edition, /*is_in_job=*/true, settings));
+  source.declaration = std::move(variant);
+}
+
+void choose_by_edition(JobSpec& job, JobDeclaration variant, std::int64_t edition, const json::object& settings) {
+  const bool is_written = writes_selecting_setting(variant, settings);
+  if (is_written ? has_settings(settings, variant.when) : edition >= variant.edition) {
+    use_variant(job.source, std::move(variant), edition, settings);
+  } else if (!is_written && std::ranges::any_of(job.sinks, stores_tables)) {
+    merge_patch(job.source.base, variant.before_edition);
+  }
+}
+
 TableVariantChoice choose_variant(JobSpec& job, JobDeclaration variant, std::int64_t edition, const json::object& settings) {
   JobMember& source = job.source;
   TableVariantChoice choice;
   const json::object schemas = setting_schemas(source.connector);
   for (const auto& setting : variant.when) choice.other_settings[setting.key()] = object_at(schemas, setting.key())["default"];
-  const bool is_written = std::ranges::any_of(variant.when, [&](const auto& setting) { return settings.contains(setting.key()); });
+  const bool is_written = writes_selecting_setting(variant, settings);
   const bool is_wanted =
       std::ranges::any_of(job.sinks, [&](const JobMember& sink) { return stores_tables(sink) && takes_changes(source, sink); });
   if (is_written ? has_settings(settings, variant.when) : is_wanted && edition >= variant.tables_edition) {
-    merge_patch(source.base, json::object{{"plugin_config", variant.when}});
-    merge_patch(source.base, default_settings(variant, edition, /*is_in_job=*/true, settings));
-    source.declaration = std::move(variant);
+    use_variant(source, std::move(variant), edition, settings);
   } else if (edition < variant.tables_edition && std::ranges::any_of(job.sinks, stores_tables) &&
              !has_settings(settings, choice.other_settings)) {
     choice.warning = fmt::format(
@@ -59,6 +76,9 @@ Result<TableVariantChoice> choose_table_variant(JobSpec& job, std::int64_t editi
   for (const std::string& name : std::vector(job.source.declaration.variants)) {
     SLUICE_TRY(JobDeclaration variant, read_job_declaration(job.source.connector, name));
     if (variant.tables_edition > 0) return choose_variant(job, std::move(variant), edition, settings);
+    if (variant.edition == 0) continue;
+    choose_by_edition(job, std::move(variant), edition, settings);
+    break;
   }
   return TableVariantChoice();
 }

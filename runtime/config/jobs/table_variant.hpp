@@ -15,6 +15,7 @@ struct TableVariantChoice {
 };
 
 // Switches the job's source to that variant if `settings` select it, or if they leave it open and a sink stores tables.
+// A variant with an `edition` needs no such sink.
 [[nodiscard]] Result<TableVariantChoice> choose_table_variant(JobSpec& job, std::int64_t edition, const boost::json::object& settings);
 
 }  // namespace sluice::config
