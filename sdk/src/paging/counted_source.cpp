@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The offsets are "top", up to which reads are planned; "count START" for each recent window; and a stack of planned reads, with its
 // height in "reads" and the ranges in "from N" and "to N". "older" is the number of values before "floor", where the windows start.
+// After a one-off job has read the values from "top" on, "ahead" is their number, and "ahead from" the time of the first.
 #include <sluice/paging/counted_source.hpp>
 
 #include <algorithm>
@@ -23,6 +24,7 @@ Page CountedSource::fetch(const PageRequest& request) {
     const std::string from = "from " + std::to_string(offsets["reads"]);
     const std::string to = "to " + std::to_string(offsets["reads"]);
     page.items = read(offsets[from], offsets[to]);
+    if (offsets[to] == kTimeMax && !page.items.empty()) offsets.try_emplace("ahead from", page.items.front().event_time_us * 1000);
     if (offsets[from] == offsets[to]) --offsets["reads"];
   }
   page.caught_up = has_planned_ && offsets["reads"] == 0;
@@ -50,13 +52,27 @@ Offsets CountedSource::plan(Offsets stored) {
     const std::string number = std::to_string(++next["reads"]);
     next.insert({{"from " + number, from}, {"to " + number, to}});
   };
+  // A running job reads a future value when it is due. A one-off job cannot wait, and repeats these values only if they may have changed.
+  const std::int64_t ahead = context().is_one_off() ? count_range(top, kTimeMax) : 0;
+  const bool is_ahead_read = stored["ahead"] > 0 && stored["ahead from"] >= top && (!context().is_one_off() || ahead == stored["ahead"]);
+  bool repeats = stored["ahead"] > 0 && !is_ahead_read;
+  if (is_ahead_read) {
+    next.insert({{"ahead", stored["ahead"]}, {"ahead from", stored["ahead from"]}});
+  } else if (ahead > 0) {
+    next["ahead"] = ahead;
+    add_read(top, kTimeMax);
+  }
   if (old_top < top) add_read(old_top, top);
   for (const auto& [start, count] : counts) {
     const std::string name = "count " + std::to_string(start / kSecond);
-    if (start < old_top && stored[name] != count) add_read(start, start + kWindow);
+    if (start < old_top && stored[name] != count) {
+      add_read(start, start + kWindow);
+      repeats = repeats || stored[name] > 0;
+    }
     next[name] = count;
   }
   if (next["reads"] > 0) refresh();
+  if (repeats) on_repeat();
   next["floor"] = stored.contains("floor") ? stored["floor"] : -kTimeMax;
   next["older"] = stored["older"];
   watch_older(next, counts, {old_top - lookback - kWindow, old_top}, top - lookback - kWindow);

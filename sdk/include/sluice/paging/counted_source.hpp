@@ -18,7 +18,8 @@ namespace sluice {
 
 // Base of a source whose store can count and read by time, but does not expose the order of its writes. It counts the values in each recent
 // window, and reads a window again if its count changes. It warns if the total of all older values rises. It misses a write that leaves
-// the count unchanged. Times are nanoseconds since 1970, and a range includes `from` but not `to`. [worker]
+// the count unchanged. A one-off job also reads the values with future times. Times are nanoseconds since 1970, and a range includes
+// `from` but not `to`. [worker]
 class CountedSource : public PagedSource {
  public:
   static constexpr std::int64_t kSecond = 1'000'000'000;
@@ -43,11 +44,13 @@ class CountedSource : public PagedSource {
   [[nodiscard]] virtual WindowCounts count_windows(std::int64_t from, std::int64_t to) = 0;
   // Returns the number of values in a range of any length.
   [[nodiscard]] virtual std::int64_t count_range(std::int64_t from, std::int64_t to) = 0;
-  // Returns the first items of the range and moves `from` past them, or to `to` if no more follow.
+  // Returns the first items of the range and moves `from` past them, or to `to` if no more follow. Each has its event time.
   [[nodiscard]] virtual std::vector<Item> read(std::int64_t& from, std::int64_t to) = 0;
   // Reloads whatever read depends on, such as a schema, once new reads are planned. It must throw if the store is down: it also runs after
   // count_range has failed, and the source continues with a warning if it succeeds.
   virtual void refresh() = 0;
+  // Runs when a read is planned that emits earlier items again.
+  virtual void on_repeat() {}
 
   Page fetch(const PageRequest& request) final;
 
