@@ -76,7 +76,7 @@ ADVANCED_IN = {
     "http_source": ["parameters_in"],
     "iceberg_sink": ["tls.*"],
     "influxdb_sink": ["compression", "payload_field", "precision", "retention_policy"],
-    "influxdb_source": ["retention_policy"],
+    "influxdb_source": ["retention_policy", "rows", "warn_of_repeats"],
     "kafka_sink": ["secret_properties"],
     "kafka_source": ["on_out_of_range", "partitioning", "secret_properties", "start_time"],
     "meilisearch_sink": ["payload_field"],

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(influxdb_sink)
+sluice_connector(influxdb_sink DEPS sluice_influxdb)

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(influxdb_source)
+sluice_connector(influxdb_source DEPS sluice_influxdb)

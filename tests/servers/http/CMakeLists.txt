@@ -10,7 +10,8 @@ list(FILTER sources EXCLUDE REGEX "/plugin\\.cpp$")
 add_executable(http_connectors_test ${sources})
 set_target_properties(http_connectors_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(http_connectors_test PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(http_connectors_test PRIVATE sluice::sdk_testing sluice_aws sluice_documents fmt::fmt GTest::gmock GTest::gtest_main)
+target_link_libraries(http_connectors_test PRIVATE sluice::sdk_testing sluice_aws sluice_documents sluice_influxdb fmt::fmt
+  GTest::gmock GTest::gtest_main)
 sluice_use_pch(http_connectors_test sluice_test_pch)
 
 # The adapters run the suites that need a server.

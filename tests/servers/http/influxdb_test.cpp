@@ -40,6 +40,14 @@ SLUICE_SINK_CONFORMANCE(InfluxdbConformance, PointSubject);
 
 using Influxdb = SinkTest<InfluxdbSink, PointServer>;
 
+TEST_F(Influxdb, AnUpdateOfOneKeyIsNoMerge) {
+  open(R"("database": "points", "time_field": "at")");
+  send_records({{"1", R"({"at":1,"state":"new"})"}, {"1", R"({"at":1,"state":"paid"})"}, {"2", R"({"at":2,"state":"new"})"}});
+  EXPECT_TRUE(sink_->host().conditions().empty());
+  send_records({{"1", R"({"at":3,"state":"new"})"}, {"2", R"({"at":3,"state":"paid"})"}}, 3);
+  EXPECT_EQ(sink_->host().conditions().size(), 1U);
+}
+
 // Every text of up to three special characters, in each position of a line.
 TEST_F(Influxdb, TextIsStoredUnchangedOrRejected) {
   Texts texts{""};

@@ -58,7 +58,21 @@ class Source(polling_source.PollingCase):
         self.drain()
         self.write([f"m id=1i {ago(600)}"])
         self.drain()
-        self.assertEqual(self.ids(), [0, 1])
+        self.assertEqual(self.ids(), [0, 1, 9])
+
+    def test_a_one_off_run_reads_future_points_again_only_if_they_change(self):
+        self.write(f"m id={n}i {ago(-3600 * 10**n)}" for n in range(4))
+        for _ in range(2):
+            self.drain(page_size=2)
+        self.assertEqual(self.ids(), [0, 1, 2, 3])
+        self.write([f"m id=4i {ago(-7200)}"])
+        self.drain()
+        self.assertEqual(set(self.ids()), {0, 1, 2, 3, 4})
+
+    def test_a_one_off_run_warns_of_a_misspelt_measurement(self):
+        self.write(["m id=0i 1"])
+        self.deploy(measurement="M")
+        self.assertIn("no points in the measurement M", self.daemon.cli("run", "--until-drained", "--strict", code=1))
 
     def test_a_one_off_run_looks_back_over_the_delay_too(self):
         for n, age in enumerate([0, 1800]):

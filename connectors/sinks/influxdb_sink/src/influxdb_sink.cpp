@@ -5,6 +5,8 @@
 #include <array>
 #include <utility>
 
+#include <sluice/paging/bookmark.hpp>
+
 #include "line_protocol.hpp"
 #include "timestamp.hpp"
 
@@ -71,6 +73,7 @@ void InfluxdbSink::open() {
 
 void InfluxdbSink::write(const Batch& batch, WriteResult& result) {
   partition_ = url_encode(batch.stream()) + '/' + url_encode(batch.topic()) + '/' + std::to_string(batch.partition());
+  texts_.clear();
   body_.write(result, [&] {
     for (const Record record : batch) body_.add([&](std::string& out) { encode(batch, record, out); });
     body_.send(settings_.max_request_size, [this](std::uint32_t first, std::uint32_t end) { post(body_.bytes(first, end)); });
@@ -90,10 +93,11 @@ void InfluxdbSink::split_members(JsonValue object) {
   for (auto& tag : tags_) tag.second = {};
   fields_.clear();
   for (const JsonValue member : object) {
-    if (member.is_null() || (!settings_.time_field.empty() && member.key() == settings_.time_field)) continue;
+    if (member.is_null() || (!time_field_.empty() && member.key() == time_field_) || source_point_.take(member)) continue;
     if (const auto tag = tags_.find(member.key()); tag == tags_.end()) {
       fields_ += fields_.empty() ? ' ' : ',';
-      append_field(member.key(), member, integer_fields_.contains(member.key()), fields_);
+      const bool is_listed = integer_fields_.contains(member.key());
+      append_field(member.key(), member, is_listed ? NumberKind::kInteger : source_point_.number_kind(member), fields_);
     } else {
       tag->second = tag_value(tag->first, member);
     }
@@ -104,40 +108,60 @@ void InfluxdbSink::split_members(JsonValue object) {
   for (const std::string& path : integer_fields_) {
     const JsonValue nested = nested_member(object, path);
     if (!nested.exists() || nested.is_null() || tags_.contains(path)) continue;
-    append_field(path, nested, /*as_integer=*/true, fields_ += fields_.empty() ? ' ' : ',');
+    append_field(path, nested, NumberKind::kInteger, fields_ += fields_.empty() ? ' ' : ',');
   }
   if (fields_.empty()) throw RecordError("influxdb.rejected", "the record has no value besides its tags and time");
 }
 
 std::int64_t InfluxdbSink::time_of(const Record& record, JsonValue object) const {
   // Records appended together share a timestamp. The offset fills the digits below a millisecond, so that none overwrites another.
-  if (settings_.time_field.empty())
-    return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
-  const JsonValue nested = nested_member(object, settings_.time_field);
-  const std::string_view text = (nested.exists() ? nested : object[settings_.time_field]).text();
+  if (time_field_.empty()) return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
+  const JsonValue nested = nested_member(object, time_field_);
+  const std::string_view text = (nested.exists() ? nested : object[time_field_]).text();
   const int exponent = settings_.precision == Precision::kAuto ? likely_unit_exponent(text) : static_cast<int>(settings_.precision);
-  if (const auto time = parse_timestamp(text, exponent)) return *time;
+  if (const auto time = parse_timestamp(text, exponent)) return source_point_.add_nanos(*time);
   throw RecordError("influxdb.rejected",
-                    "the field " + settings_.time_field + " has no valid time: \"" + std::string(text.substr(0, 100)) + '"',
+                    "the field " + std::string(time_field_) + " has no valid time: \"" + std::string(text.substr(0, 100)) + '"',
                     {.hint = "use RFC 3339 with a time zone, or Unix time in the unit of `precision`, in the years 1678 to 2261"});
+}
+
+void InfluxdbSink::check_merge(const Record& record, JsonValue object, std::string_view series, std::int64_t time) {
+  const std::uint64_t point = extend_digest(extend_digest(static_cast<std::uint64_t>(time), ""), series);
+  const std::uint64_t row = record.has_key() ? extend_digest(0, record.key_or_empty()) : 0;
+  for (const JsonValue member : object) {
+    if (member.kind() != JsonKind::kString || member.key() == time_field_) continue;
+    const Text text{.value = extend_digest(0, member.text()), .row = row};
+    const Text earlier = texts_.try_emplace(extend_digest(point, member.key()), text).first->second;
+    if (earlier.value == text.value || (record.has_key() && earlier.row == row)) continue;
+    has_merged_ = true;
+    context_.raise_condition(
+        {.code = "influxdb.merged",
+         .text = "records that differ in " + std::string(member.key()) + " have the same tags and time, so InfluxDB keeps only the last",
+         .hint = "add that field to `tags`; from influxdb_source, set `rows = true` in the source instead"});
+    return;
+  }
 }
 
 void InfluxdbSink::encode(const Batch& batch, const Record& record, std::string& out) {
   const JsonValue object = payload_.read(record);
+  time_field_ = settings_.time_field.empty() ? influxdb::kTimeColumn : std::string_view(settings_.time_field);
+  if (!source_point_.begin(record, object[time_field_].exists())) time_field_ = settings_.time_field;
   split_members(object);
   measurement_template_.render(batch, record, measurement_);
+  const std::size_t start = out.size();
   append_name(NameKind::kMeasurement, measurement_, out);
+  source_point_.append_tags(out);
   for (const auto& [key, value] : tags_) {
-    if (value.empty()) continue;
-    append_name(NameKind::kKey, key, out += ',');
-    append_name(NameKind::kTagValue, value, out += '=');
+    if (!value.empty()) append_tag(key, value, out);
   }
-  if (settings_.time_field.empty()) {
+  if (time_field_.empty()) {
     out.append(",").append(kPartitionTag).append("=").append(partition_);
     // The records that a transform splits from one share its offset.
     if ((record.abi().flags & SLUICE_RECORD_IS_PART) != 0) out.append("/").append(std::to_string(record.abi().part_index));
   }
-  out.append(fields_).append(" ").append(std::to_string(time_of(record, object))) += '\n';
+  const std::int64_t time = time_of(record, object);
+  if (!time_field_.empty() && !has_merged_) check_merge(record, object, std::string_view(out).substr(start), time);
+  out.append(fields_).append(" ").append(std::to_string(time)) += '\n';
 }
 
 }  // namespace sluice::influxdb_sink

@@ -7,11 +7,13 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include <sluice/name_template.hpp>
 #include <sluice/plugin.hpp>
 
 #include "settings.hpp"
+#include "source_point.hpp"
 
 namespace sluice::influxdb_sink {
 
@@ -20,6 +22,8 @@ namespace sluice::influxdb_sink {
 // Without time_field, a point's time is the millisecond at which the log stored the record, with the lower digits from the offset, and its
 // tag sluice_partition names the partition, as in plant/sensors/0. A retried dead letter gets the time and the tag of its place in the
 // dead-letter topic.
+//
+// A row of influxdb_source becomes the point that it was. The settings apply to its remaining members.
 //
 // An empty tag is left out. An object stays a field even if a dotted path such as host.name takes a tag from it.
 class InfluxdbSink : public Sink {
@@ -37,10 +41,18 @@ class InfluxdbSink : public Sink {
   void write(const Batch& batch, WriteResult& result) override;
 
  private:
+  // The digests of a string, and of its record's key.
+  struct Text {
+    std::uint64_t value;
+    std::uint64_t row;
+  };
+
   void encode(const Batch& batch, const Record& record, std::string& out);
-  // Sorts the object's members into tags_ and fields_.
+  // Sorts the object's members into source_point_, tags_ and fields_.
   void split_members(JsonValue object);
   [[nodiscard]] std::int64_t time_of(const Record& record, JsonValue object) const;
+  // Warns if an earlier record of the batch has this series and time, but another text. The same key makes it an update.
+  void check_merge(const Record& record, JsonValue object, std::string_view series, std::int64_t time);
   void post(std::string_view lines);
 
   Settings settings_;
@@ -51,9 +63,13 @@ class InfluxdbSink : public Sink {
   PayloadObject payload_;
   std::set<std::string, std::less<>> integer_fields_;
   BulkBody body_;
-  std::string partition_;  // of the batch being encoded, as an escaped tag value
+  std::string partition_;                          // of the batch being encoded, as an escaped tag value
+  std::unordered_map<std::uint64_t, Text> texts_;  // of the batch, by the digest of their series, time and name
+  bool has_merged_ = false;                        // since the sink was opened
   // The parts of the point being encoded.
   std::string measurement_;
+  SourcePoint source_point_;
+  std::string_view time_field_;  // empty if the time comes from the log
   std::map<std::string, std::string_view, std::less<>> tags_;
   std::string fields_;
 };

@@ -48,13 +48,20 @@ void append_name(NameKind kind, std::string_view name, std::string& out) {
   }
 }
 
-void append_field(std::string_view key, JsonValue member, bool as_integer, std::string& out) {
+void append_tag(std::string_view key, std::string_view value, std::string& out) {
+  append_name(NameKind::kKey, key, out += ',');
+  append_name(NameKind::kTagValue, value, out += '=');
+}
+
+void append_field(std::string_view key, JsonValue member, NumberKind numbers, std::string& out) {
   append_name(NameKind::kKey, key, out);
   out += '=';
   const JsonKind kind = member.kind();
-  if (as_integer) {
+  if (numbers == NumberKind::kInteger) {
     if (!member.as_int64()) reject(key, "is in integer_fields, but its value is not a 64-bit integer");
     out.append(member.text()) += 'i';
+  } else if (numbers == NumberKind::kUnsigned) {
+    out.append(member.text()) += 'u';
   } else if (kind == JsonKind::kNumber && is_wide_integer(member)) {
     reject(key, "is an integer beyond 2^53, which a float would round", "add the field to integer_fields");
   } else if (kind == JsonKind::kNumber || kind == JsonKind::kBool) {

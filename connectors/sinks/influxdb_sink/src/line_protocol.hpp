@@ -11,9 +11,12 @@
 namespace sluice::influxdb_sink {
 
 enum class NameKind : std::uint8_t { kMeasurement, kKey, kTagValue };
+enum class NumberKind : std::uint8_t { kFloat, kInteger, kUnsigned };
 
 void append_name(NameKind kind, std::string_view name, std::string& out);
+// Appends ",key=value".
+void append_tag(std::string_view key, std::string_view value, std::string& out);
 // Appends "key=value" for a value that is not null.
-void append_field(std::string_view key, JsonValue member, bool as_integer, std::string& out);
+void append_field(std::string_view key, JsonValue member, NumberKind numbers, std::string& out);
 
 }  // namespace sluice::influxdb_sink

@@ -7,6 +7,8 @@ constexpr sluice::Code kInfluxdbSinkCodes[] = {
      "retention policy. The sink rejects a tombstone, a record without fields, a missing or invalid `time_field`, an integer beyond 2^53 "
      "outside `integer_fields`, a measurement that starts with #, a field or tag named time, _field or _measurement, and a name or tag "
      "value with a control character, or with a backslash at its end or before a comma, space, equals sign or quote."},
+    {"influxdb.merged", sluice::CodeKind::kConflict,
+     "Two records of one batch had the same measurement, tags and time, but different text fields. InfluxDB keeps only the later values."},
 };
 
 SLUICE_PLUGIN("influxdb_sink", SLUICE_SDK_VERSION, sluice::influxdb_sink::InfluxdbSink);

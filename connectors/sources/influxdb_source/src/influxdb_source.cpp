@@ -4,11 +4,8 @@
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
-#include <functional>
-#include <map>
-#include <set>
+#include <numeric>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,6 +16,9 @@
 #include <sluice/settings/times.hpp>
 #include <sluice/time/time_parser.hpp>
 
+#include "point_format.hpp"
+#include "query_api.hpp"
+
 namespace sluice::influxdb_source {
 namespace {
 
@@ -28,12 +28,15 @@ constexpr Code kCodes[] = {
      "Points were written too late to be read, or the check for them failed. To read them, set `since` to their start and run `sluice "
      "state reset`. The check counts the older values at each start, and then for 1% of the time. Each poll also counts the values within "
      "`lookback`; lower it if that loads the server."},
-    {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet."}};
+    {"influxdb.repeated", CodeKind::kConflict, "The source has sent points again without a key, so a table may have them twice."},
+    {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet, or its name is misspelt."}};
 
 struct Settings : HttpApiSettings {
   std::string database;
   std::string retention_policy;
   std::string measurement;
+  bool rows = false;
+  bool warn_of_repeats = false;
   DateTimeSetting since;
   Duration delay{};
   Duration lookback{};
@@ -46,6 +49,8 @@ struct Settings : HttpApiSettings {
     b.required("database", &Settings::database, {1, 1024}, "Database, or the name of a bucket.");
     b.optional("retention_policy", &Settings::retention_policy, "", "Retention policy. Empty means the database's default.");
     b.required("measurement", &Settings::measurement, {1, 1024}, "Measurement to read.");
+    b.optional("rows", &Settings::rows, false, "Send typed rows whose key is the time and the tags.");
+    b.optional("warn_of_repeats", &Settings::warn_of_repeats, false, "Warn when points are sent again without a key.");
     b.optional("since", &Settings::since, {}, "Ignore points before this date or time.");
     b.optional("delay", &Settings::delay, 20s, {0s, 8760h}, "Age at which a point is read. A one-off job does not wait.");
     b.optional("lookback", &Settings::lookback, 15min, {0s, CountedSource::kLookbackMax},
@@ -56,14 +61,16 @@ struct Settings : HttpApiSettings {
   }
 };
 
-std::string identifier(std::string_view name) {
-  std::string quoted = "\"";
-  for (const char c : name) quoted.append(c == '"' || c == '\\' || c == '\n' ? "\\" : "").push_back(c == '\n' ? 'n' : c);
-  return quoted + '"';
+std::int64_t time_of(JsonValue row) {
+  constexpr std::int64_t kSecond = CountedSource::kSecond;
+  const auto time = parse_rfc3339_time(json_element(row).text());
+  if (time && std::abs(time->seconds) <= CountedSource::kTimeMax / kSecond) return (time->seconds * kSecond) + time->nanoseconds;
+  throw ConnectorError("http.invalid_response", "a point has the invalid time \"" + std::string(json_element(row).text()) + '"');
 }
 
-JsonValue series_of(const JsonResponse& response) {
-  return json_element(json_element(response.json()["results"])["series"]);
+// All time is longer than a signed number can hold.
+std::uint64_t length_of(std::int64_t from, std::int64_t to) {
+  return static_cast<std::uint64_t>(to) - static_cast<std::uint64_t>(from);
 }
 
 class InfluxdbSource final : public CountedSource {
@@ -77,7 +84,7 @@ class InfluxdbSource final : public CountedSource {
                                 .lookback = settings.lookback,
                                 .backfill_code = "influxdb.backfill"}),
         settings_(settings),
-        api_(settings, context),
+        api_(settings, settings.database, context),
         from_(" FROM " + (settings.retention_policy.empty() ? "" : identifier(settings.retention_policy) + '.') +
               identifier(settings.measurement)) {}
 
@@ -87,67 +94,101 @@ class InfluxdbSource final : public CountedSource {
   }
 
   WindowCounts count_windows(std::int64_t from, std::int64_t to) override {
-    return count_values(between(from, to) + " GROUP BY time(10s) fill(none)");
+    WindowCounts counts;
+    count_values(from, to, " GROUP BY time(10s) fill(none)", counts);
+    return counts;
   }
 
   std::int64_t count_range(std::int64_t from, std::int64_t to) override {
-    const WindowCounts counts = count_values(between(from, to));
-    return counts.empty() ? 0 : counts.begin()->second;
+    WindowCounts counts;
+    count_values(from, to, "", counts);
+    std::int64_t total = 0;
+    for (const auto& [start, count] : counts) total += count;
+    return total;
   }
 
-  // A page shrinks while its response is too large, and grows back afterwards.
+  // A page shrinks while its response is too large, and its range while that has too many files. Both grow back afterwards.
   std::vector<Item> read(std::int64_t& from, std::int64_t to) override {
-    for (limit_ = std::min<std::size_t>(2 * limit_, settings_.page_size);; limit_ /= 2) {
+    limit_ = std::min<std::size_t>(2 * limit_, settings_.page_size);
+    for (;;) {
+      const std::int64_t end = length_of(from, to) <= span_ ? to : from + static_cast<std::int64_t>(span_);
       try {
-        return read_page(from, to, limit_);
+        std::vector<Item> items = read_page(from, end, limit_);
+        if (from == end) span_ = span_ > INT64_MAX / 2 ? UINT64_MAX : 2 * span_;
+        return items;
+      } catch (const TooManyFiles&) {
+        if (length_of(from, end) <= kSecond) throw;
+        span_ = length_of(from, end) / 2;
       } catch (const ConnectorError& error) {
         if (error.outcome().code != "http.invalid_response" || limit_ < 4) throw;
+        limit_ /= 2;
       }
     }
   }
 
-  // A field can have another type in each shard. `SELECT *` then rounds its integers, and omits its strings and booleans.
   void refresh() override {
-    const JsonResponse response = query("SHOW FIELD KEYS" + from_);
-    std::multimap<std::string, std::string> types;
-    for (const JsonValue row : series_of(response)["values"]) types.emplace(json_element(row).text(), json_element(row, 1).text());
-    select_ = "SELECT *";
-    floats_.clear();
-    for (const auto& [field, type] : types) {
-      if (type == "float") floats_.insert(field);
-      if (types.count(field) == 1 || type == "float") continue;
-      const std::string alias = std::string(field).append("::").append(type);
-      select_.append(", ").append(identifier(field)).append("::").append(type).append(" AS ").append(identifier(alias));
-      aliases_[alias] = field;
-    }
-    for (const auto& [field, type] : types) {
-      if (type == "integer" || type == "unsigned") floats_.erase(field);
-    }
-    if (!types.empty()) return context().clear_condition("influxdb.no_measurement");
+    use(read_schema());
+    if (!format_.schema().fields.empty()) return context().clear_condition("influxdb.no_measurement");
+    // A running job may be waiting for the first point.
     context().set_condition({.code = "influxdb.no_measurement",
-                             .severity = Severity::kInfo,
-                             .text = "the measurement " + settings_.measurement + " has no points"});
+                             .severity = context().is_one_off() ? Severity::kWarning : Severity::kInfo,
+                             .text = "the database " + settings_.database + " has no points in the measurement " + settings_.measurement,
+                             .hint = "check `measurement`, which is case-sensitive; SHOW MEASUREMENTS lists the names"});
+  }
+
+  void on_repeat() override {
+    if (settings_.rows || !settings_.warn_of_repeats) return;
+    context().raise_condition(
+        {.code = "influxdb.repeated",
+         .text = "points of " + settings_.measurement + " are sent again without a key, so a table may count them twice",
+         .hint = "load a new table with `rows = true`, or write `rows = false` if your table has its own key"});
   }
 
  private:
-  static std::int64_t time_of(JsonValue row) {
-    const auto time = parse_rfc3339_time(json_element(row).text());
-    if (time && std::abs(time->seconds) <= kTimeMax / kSecond) return (time->seconds * kSecond) + time->nanoseconds;
-    throw ConnectorError("http.invalid_response", "a point has the invalid time \"" + std::string(json_element(row).text()) + '"');
+  MeasurementSchema read_schema() {
+    MeasurementSchema schema;
+    const JsonResponse fields = api_.run("SHOW FIELD KEYS" + from_);
+    for (const JsonValue row : series_of(fields)["values"])
+      schema.fields[std::string(json_element(row).text())].emplace(json_element(row, 1).text());
+    if (!settings_.rows) return schema;
+    const JsonResponse tags = api_.run("SHOW TAG KEYS" + from_);
+    for (const JsonValue row : series_of(tags)["values"]) schema.tags.emplace(json_element(row).text());
+    return schema;
   }
 
-  WindowCounts count_values(const std::string& clauses) {
-    const JsonResponse response = query("SELECT count(*)" + clauses);
-    WindowCounts counts;
-    for (const JsonValue row : series_of(response)["values"]) {
-      for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
+  void use(MeasurementSchema schema) { format_ = PointFormat(settings_.measurement, std::move(schema), settings_.rows); }
+
+  // Adds to `counts`.
+  void count_values(std::int64_t from, std::int64_t to, const char* grouping, WindowCounts& counts) {
+    try {
+      const JsonResponse response = api_.run("SELECT count(*)" + between(from, to) + grouping);
+      for (const JsonValue row : series_of(response)["values"]) {
+        for (const JsonValue value : row) counts[time_of(row)] += value.as_int64().value_or(0);
+      }
+    } catch (const TooManyFiles&) {
+      if (length_of(from, to) <= kSecond) throw;
+      count_values(from, std::midpoint(from, to), grouping, counts);
+      count_values(std::midpoint(from, to), to, grouping, counts);
     }
-    return counts;
+  }
+
+  // A point can bring a new tag or field at any time, and its key depends on which of the two that is.
+  JsonResponse select_points(const std::string& clauses) {
+    for (;;) {
+      JsonResponse response = api_.run(format_.select() + clauses);
+      MeasurementSchema::Names unknown = format_.unknown_columns(series_of(response)["columns"]);
+      if (unknown.empty()) return response;
+      MeasurementSchema schema = read_schema();
+      const bool is_current = schema == format_.schema();
+      if (is_current) schema.tags.merge(unknown);  // they are not fields
+      use(std::move(schema));
+      if (is_current) return response;
+    }
   }
 
   // Returns the next points before `to`, and moves `from` past them. Points with one time have no order, so no page ends among them.
   std::vector<Item> read_page(std::int64_t& from, std::int64_t to, std::size_t limit) {
-    const JsonResponse response = query(select_ + between(from, to) + " LIMIT " + std::to_string(limit));
+    const JsonResponse response = select_points(between(from, to) + " LIMIT " + std::to_string(limit));
     const JsonValue series = series_of(response);
     std::vector<JsonValue> rows;
     for (const JsonValue row : series["values"]) rows.push_back(row);
@@ -155,36 +196,10 @@ class InfluxdbSource final : public CountedSource {
     if (!rows.empty() && time_of(rows.front()) == end) return read_page(from, to, 2 * limit);
     std::vector<Item> items;
     for (const JsonValue row : rows) {
-      if (const std::int64_t time = time_of(row); time < end)
-        items.push_back({.payload = object_of(series["columns"], row), .format = Format::kJson, .event_time_us = time / 1000});
+      if (const std::int64_t time = time_of(row); time < end) items.push_back(format_.item_of(series["columns"], row, time));
     }
     from = end;
     return items;
-  }
-
-  [[nodiscard]] std::string object_of(JsonValue columns, JsonValue row) const {
-    const auto rounded = [](JsonValue number) { return std::strtod(std::string(number.text()).c_str(), nullptr); };
-    std::vector<std::pair<std::string_view, JsonValue>> members;
-    for (auto column = columns.begin(), value = row.begin(); column != columns.end() && value != row.end(); ++column, ++value) {
-      if ((*value).is_null()) continue;
-      const auto alias = aliases_.find((*column).text());
-      const std::string_view name = alias == aliases_.end() ? (*column).text() : std::string_view(alias->second);
-      const auto cast =
-          alias == aliases_.end() ? members.end() : std::ranges::find(members, name, [](const auto& member) { return member.first; });
-      if (cast == members.end()) {
-        members.emplace_back(name, *value);
-      } else if (rounded(cast->second) == rounded(*value)) {
-        cast->second = *value;
-      }
-    }
-    std::string json;
-    for (const auto& [name, value] : members) {
-      value.append_json(json.append(json.empty() ? "{" : ",").append(quote_json(name)).append(":"));
-      // The server writes 20.0 as 20.
-      if (value.kind() == JsonKind::kNumber && floats_.contains(name) && value.text().find_first_of(".eE") == std::string_view::npos)
-        json += ".0";
-    }
-    return json + '}';
   }
 
   [[nodiscard]] std::string between(std::int64_t from, std::int64_t to) const {
@@ -193,25 +208,12 @@ class InfluxdbSource final : public CountedSource {
     return from_ + " WHERE time >= " + std::to_string(from) + " AND time < " + std::to_string(to);
   }
 
-  // One large chunk is not cut at the server's max-row-limit. Errors come with status 200.
-  JsonResponse query(const std::string& statement) {
-    JsonResponse response =
-        api_.get_json("/query", {{"db", settings_.database}, {"q", statement}, {"chunked", "true"}, {"chunk_size", "100000000"}});
-    const JsonValue result = json_element(require_array(response.json(), "results"));
-    if (result["error"].exists()) throw ConnectorError("influxdb.query_failed", "the query failed: " + require_text(result, "error"));
-    if (!result.exists() || result["partial"].as_bool() == true || series_of(response)["partial"].as_bool() == true) {
-      throw ConnectorError("influxdb.query_failed", "the server returned a partial result", {.hint = "lower `page_size`"});
-    }
-    return response;
-  }
-
   Settings settings_;
-  HttpApi api_;
+  QueryApi api_;
   std::string from_;
-  std::string select_;
+  PointFormat format_;
   std::size_t limit_ = settings_.page_size;
-  std::map<std::string, std::string, std::less<>> aliases_;  // of the fields with several types
-  std::set<std::string, std::less<>> floats_;                // the fields whose numbers are all floats
+  std::uint64_t span_ = UINT64_MAX;  // the longest range of a page
 };
 
 }  // namespace

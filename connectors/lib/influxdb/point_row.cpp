@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/influxdb/point_row.hpp"
+
+#include <cstdint>
+
+#include <fmt/format.h>
+
+#include <sluice/paging/bookmark.hpp>
+
+namespace sluice::influxdb {
+
+std::string series_id(const TagSet& tags) {
+  const auto digest_from = [&](std::string_view seed) {
+    std::uint64_t digest = extend_digest(0, seed);
+    for (const auto& [name, value] : tags) digest = extend_digest(extend_digest(digest, name), value);
+    return digest;
+  };
+  return fmt::format("{:016x}{:016x}", digest_from("high"), digest_from("low"));
+}
+
+}  // namespace sluice::influxdb
