@@ -23,6 +23,7 @@ FOREIGN = {
     "connectors/sinks/clickhouse_sink/src/mirror_tables.cpp": {"allow_nullable_key "},
     "connectors/sinks/elasticsearch_sink/src/bulk_api.cpp": {"pipeline with id"},
     "connectors/sinks/postgres_sink/src/suspended_objects.cpp": {"foreign key"},
+    "connectors/sources/influxdb_source/src/query_api.cpp": {"file limit"},
     "core/base/error_codes.hpp": {"Code = "},
     "runtime/app/commands/copy/copy_job.cpp": {"only "},
     "runtime/app/commands/copy/input_files.cpp": {"<!doctype html"},
