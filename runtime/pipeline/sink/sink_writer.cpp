@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "runtime/changes/records.hpp"
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
@@ -64,8 +65,10 @@ bool SinkWriter::step(Instant start) {
 bool SinkWriter::write_next(Instant now) {
   const std::uint64_t allowed = rate_.available(now);
   if (allowed == 0) return false;
+  is_searching_ = is_searching_ && follow_search();
   for (std::size_t i = 0; i < partitions_.size(); ++i) {
     SinkPartition& partition = *partitions_[(next_partition_ + i) % partitions_.size()];
+    if (is_searching_ && !partition.lane.isolated()) continue;  // its failure could end the session
     if (partition.lane.order_broken() || !partition.assigned) {
       reassign(partition);
       return true;
@@ -192,11 +195,47 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
     if (verdict.record_failure) status.last_error = partition.problem;
     status.bytes_out += verdict.taken_bytes;
   });
+  note_blocking_failure(partition, verdict);
   if (verdict.connector_failure) connector_failed(retry_, *verdict.connector_failure, now);
   if (verdict.stop) {
     // Broken plugins and bad configuration stay as they are: somebody has to look.
     session_.fail(*verdict.stop, /*restartable=*/false);
   }
+}
+
+void SinkWriter::note_blocking_failure(SinkPartition& partition, const LaneVerdict& verdict) {
+  if (!verdict.stop && !verdict.connector_failure && verdict.retries == 0) return;
+  const plugin::Outcome& failure = verdict.stop                ? *verdict.stop
+                                   : verdict.connector_failure ? *verdict.connector_failure
+                                                               : *verdict.record_failure;
+  if (failure.outcome_class == plugin::OutcomeClass::kCancelled || failure.code == kDeadLetterRatioCode || partition.reader.is_redrive())
+    return;
+  BlockingRecord& blocking = *session_.context().blocking_record;
+  Lane& lane = partition.lane;
+  const Problem problem = to_problem(failure, session_.context().clock->wall());
+  const client::LogRecord* const record = lane.first_failed();
+  const bool concerns_record = failure.outcome_class != plugin::OutcomeClass::kInvalidConfig && !failure.retry_after;
+  if (record != nullptr && concerns_record && lane.isolated() && lane.isolated()->contains(record->offset)) {
+    const UnblockedRecord found{partition.assignment.topic, partition.assignment.partition, record->offset, problem};
+    if (blocking.claim(found, changes::table_mention(record->record).has_value())) {
+      session_.log().warn("offset {} of {}, partition {}, becomes a dead letter on request", found.offset, client::to_string(found.topic),
+                          found.partition);
+      lane.dead_letter_first_failed(failure);
+      partition.has_claimed_record = true;
+      return;
+    }
+  }
+  if (const auto range = lane.failed_range()) blocking.write_failed(partition.assignment.ref, {*range, problem, verdict.stop.has_value()});
+  if (verdict.stop && lane.isolated()) blocking.give_up("it has stopped with another error: " + problem.text);
+}
+
+bool SinkWriter::follow_search() {
+  bool is_searching = false;
+  for (const auto& partition : partitions_) {
+    if (partition->lane.isolated()) partition->lane.isolate(session_.context().blocking_record->searched_range(partition->assignment.ref));
+    is_searching = is_searching || partition->lane.isolated();
+  }
+  return is_searching;
 }
 
 void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
@@ -318,6 +357,9 @@ void SinkWriter::show(Instant now) {
   const auto consider = [&](Instant at) { retry_at = retry_at ? std::min(*retry_at, at) : at; };
   if (const RetrySchedule* retry = connector_retry()) consider(retry->due_at());
   for (const auto& partition : partitions_) {
+    if (partition->lane.doomed().empty() && std::exchange(partition->has_claimed_record, false))
+      session_.context().blocking_record->dead_letter_stored();
+    session_.context().blocking_record->committed(partition->assignment.ref, partition->lane.progress().committed_next());
     if (const auto record = partition->lane.holdup()) consider(record->due_at);
     for (const RetrySchedule* retry : partition->store_retries()) {
       if (retry->attempts() > 0) consider(retry->due_at());
