@@ -213,7 +213,8 @@ class ConnectorReader {
     resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
-    const Safeguards safeguards = plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, reading_.findings) : Safeguards();
+    const Safeguards safeguards =
+        plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, written_config_json_, reading_.findings) : Safeguards();
     const bool node_local = plugin && (plugin->node_local || safeguards.has_local_setting);
     check_pinned_node(daemon_, tree, node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
@@ -226,7 +227,7 @@ class ConnectorReader {
     check_steps_on_bson(tree, plugin_config_.json, reading_.findings);
     check_mirror_module(tree, reading_.findings);
     finish(read_chain());
-    if (reading_.config) describe(*reading_.config, secret_files);
+    if (reading_.config) describe(*reading_.config, plugin ? plugin->config_schema_json : "", secret_files);
     if (!reading_.config || !plugin) return;
     reading_.config->safeguards = safeguards;
     reading_.config->node_local = node_local;
@@ -267,7 +268,7 @@ class ConnectorReader {
     reading_.lacks_access |= findings.size() > before;
   }
 
-  void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
+  void describe(ConnectorConfig& config, std::string_view plugin_schema_json, const std::vector<std::string>& secret_files) {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
     settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
     // Nodes of different releases compare a digest of this text, so it omits every value that is declared secret.
@@ -275,7 +276,7 @@ class ConnectorReader {
     omitted.insert(omitted.end(), secrets_.plain_entries.begin(), secrets_.plain_entries.end());
     config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, std::move(omitted)), expansion_,
                      reading_.job,  reading_.job_data_dir};
-    config.referenced_files = referenced_files(config, secret_files, allowed_);
+    config.referenced_files = referenced_files(config, plugin_schema_json, secret_files, allowed_);
   }
 
   // Compiling the chain reads its files, so they are checked first.
@@ -408,6 +409,7 @@ class ConnectorReader {
     validate(written, *schema, settings_table(written.origin), findings);
     settings_.merge(resolve_settings(document, wrapper));
     const std::filesystem::path directory = std::filesystem::path(reading_.file).parent_path();
+    written_config_json_ = boost::json::serialize(tree_to_json(written));
     plugin_config_ = to_plugin_config(resolve_plugin_paths(written, plugin.config_schema_json, directory), findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
     const std::size_t before = findings.size();
@@ -427,6 +429,7 @@ class ConnectorReader {
   bool is_untranslated_ = false;
   Secrets secrets_;
   PluginConfig plugin_config_;
+  std::string written_config_json_;  // with relative paths
   ResolvedSettings settings_;
 };
 

@@ -11,6 +11,7 @@
 #include "core/base/checksum.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/plugin_config.hpp"
+#include "runtime/config/plugin_paths.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/validate.hpp"
@@ -20,6 +21,7 @@ namespace sluice::config {
 namespace {
 
 constexpr std::size_t kReferencedFilesMax = 1000;
+// For settings that no schema declares as paths, such as librdkafka's properties.
 constexpr std::array kCredentialKeyEndings{"ca_file",      "cert_file",    "key_file",          "crl_file",
                                            "ca.location",  "crl.location", "keystore.location", "certificate.location",
                                            "key.location", "keytab"};
@@ -91,6 +93,16 @@ class FileCollector {
 
 }  // namespace
 
+// The contents must not decide: closing a file drops the locks that a plugin in this process holds on it, such as SQLite's.
+bool is_credential_file(const std::filesystem::path& file) {
+  constexpr std::array kExtensions{".pem", ".crt", ".cer", ".cert", ".der",    ".key",      ".crl",
+                                   ".p8",  ".p12", ".pfx", ".jks",  ".keytab", ".keystore", ".truststore"};
+  constexpr std::array kSshKeys{"id_rsa", "id_ecdsa", "id_ed25519"};
+  std::string extension = file.extension().string();
+  for (char& c : extension) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return std::ranges::count(kExtensions, extension) > 0 || std::ranges::count(kSshKeys, file.filename().string()) > 0;
+}
+
 std::string file_version(const std::filesystem::path& file) {
   if (!is_readable_file(file)) return {};
   const auto contents = files::read(file);
@@ -114,11 +126,14 @@ std::vector<std::string> secret_file_paths(const Tree& tree) {
   return paths;
 }
 
-std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, const std::vector<std::string>& secret_files,
-                                             const AllowList* allowed) {
+std::vector<ReferencedFile> referenced_files(const ConnectorConfig& config, std::string_view plugin_schema_json,
+                                             const std::vector<std::string>& secret_files, const AllowList* allowed) {
   FileCollector files(allowed);
   boost::system::error_code absent;
   files.add_settings(boost::json::parse(config.plugin_config_json, absent), settings_table(config.origin), {});
+  for (const auto& [setting, path] : declared_paths(config.plugin_config_json, plugin_schema_json, settings_table(config.origin))) {
+    if (is_credential_file(path)) files.add(setting, path);
+  }
   files.add_settings(boost::json::parse(config.transforms_json, absent), "", std::filesystem::path(config.origin.file).parent_path());
   for (const std::string& path : secret_files) files.add(std::string(kSecretFileSetting), path);
   return files.with_versions();

@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """A change to the configuration either takes effect at a reload, or is named in the output and the metrics."""
+import contextlib
 import http.client
 import shutil
 import signal
+import sqlite3
 import ssl
 import unittest
+from pathlib import Path
 
 from tests.support.certificates import make_certificate
 from tests.support.command_line import BUILD, main
@@ -19,6 +22,19 @@ WATCH = '[reload]\nwatch = true\ninterval = "100ms"'
 REJECTED = 'sluice_connector_config_rejected{connector="out"}'
 SUCCESSFUL = "sluice_config_last_reload_successful"
 CHANGED = "sluice_config_changed_files"
+SHOP = """import pathlib
+import sluice
+
+class Keys(sluice.Settings):
+    identity: pathlib.Path = sluice.setting("A credential.")
+    trusted: list[pathlib.Path] = sluice.setting("Credentials.")
+    journal: pathlib.Path = sluice.setting("An output.")
+
+class Shop(sluice.ChunkedSink[Keys]):
+    def push(self, batch, records):
+        with self.settings.journal.open("ab") as file:
+            file.writelines(record.payload for record in records)
+"""
 
 
 class Accepting(QuietHandler):
@@ -84,6 +100,38 @@ class ConfigurationChanges(unittest.TestCase):
         self.produce("after")
         wait_for(lambda: self.daemon.delivered("out") == 1, "a delivery with the new CA")
         self.assertEqual((self.metrics(CHANGED), self.actions()), ([0], ["unchanged"]))
+
+    def test_a_reload_watches_every_declared_path_of_a_credential(self):
+        self.prepare()
+        self.daemon.write("shop.py", SHOP)
+        self.daemon.write("journal", "-----BEGIN CERTIFICATE-----\n")
+
+        def renew_der():
+            (self.root / "ca.DER").write_bytes(ssl.PEM_cert_to_DER_cert(Path(make_certificate(self.root, "other")[0]).read_text()))
+
+        make_certificate(self.root, "me")
+        renew_der()
+        paths = 'identity = "../me.pem"\ntrusted = ["../ca.DER"]\njournal = "../journal"'
+        self.start("out", connector("out", "shop_sink", "s/t", config=paths).replace("shop_sink", str(self.root / "shop.py")))
+        self.produce("second")
+        wait_for(lambda: self.daemon.delivered("out") == 1, "the record")
+        self.assertEqual((self.metrics(CHANGED), self.actions()), ([0], ["unchanged"]))
+        for renew in renew_der, lambda: make_certificate(self.root, "me"):
+            renew()
+            self.assertEqual((self.metrics(CHANGED), self.actions(), self.actions()), ([1], ["changed"], ["unchanged"]))
+
+    def test_a_reload_leaves_the_locks_of_a_database_file_alone(self):
+        self.prepare()
+        self.start("out", connector("out", "sqlite_sink", "s/t", config='path = "../out.db"\ntable = "t"'))
+
+        def rows_after(count):
+            self.produce(f'{{"id": {count}}}')
+            wait_for(lambda: self.daemon.delivered("out") == count, "the record")
+            self.assertEqual(self.actions(), ["unchanged"])
+            with contextlib.closing(sqlite3.connect(self.root / "out.db")) as reader:  # without the sink's lock, it deletes the WAL
+                return reader.execute("SELECT count(*) FROM t").fetchone()[0]
+
+        self.assertEqual([rows_after(1), rows_after(2)], [1, 2])
 
     def test_a_half_replaced_certificate_leaves_the_listener_running(self):
         self.prepare()

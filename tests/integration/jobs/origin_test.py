@@ -23,6 +23,33 @@ class Shop(sluice.PagedSource[Keys]):
     def fetch(self, cursor):
         return [] if cursor else [sluice.Record({"name": "a"}, cursor=1)]
 """
+UNDECLARED = """import pathlib
+from datetime import timedelta
+import sluice
+
+class Region(sluice.Settings):
+    zone: str = sluice.setting("The zone.")
+
+class Keys(sluice.Settings):
+    directory: pathlib.Path = sluice.setting("A path.")
+    tenant: int = sluice.setting("A number.")
+    region: Region = sluice.setting("A table.")
+    dsn: sluice.Secret = sluice.setting("An address with a password.")
+    brokers: list[str] = sluice.setting("Addresses.")
+    client_id: str = sluice.setting("A credential.")
+    identity: pathlib.Path = sluice.setting("A credential.")
+    username: str = sluice.setting("A credential.")
+    api_token: str = sluice.setting("A credential that is not declared secret.")
+    pin: sluice.Secret = sluice.setting("A credential.")
+    resources: list[str] = sluice.setting("A list that users extend.")
+    wait: timedelta = sluice.setting("A duration.")
+    host: str = sluice.setting("The server.", default="localhost")
+    size: int = sluice.setting("An option.", default=1)
+
+class Shop(sluice.PagedSource[Keys]):
+    def fetch(self, cursor):
+        return [] if cursor else [sluice.Record({"name": "a"}, cursor=1)]
+"""
 
 
 class Origin(unittest.TestCase):
@@ -98,6 +125,25 @@ class Origin(unittest.TestCase):
         self.assertIn("account and config.host changed", self.drain(self.shop(declaration, url="b", account="x", config='{"host": "x"}'), code=1))
         self.shop('origin = ["acount"]')
         self.assertIn("unknown setting `acount`", self.daemon.output("check"))
+        self.delivers("a")
+
+    def test_the_required_settings_are_the_origin_unless_one_is_declared(self):
+        self.daemon.write("shop.py", UNDECLARED)
+        first = dict(directory="a", tenant=1, region={"zone": "a"}, dsn="ldap://me:one@a/x", brokers=["a"], username="a", api_token="a",
+                     client_id="a", identity="a.pem", pin="first-pin", resources=["https://a/1"], wait="1s")
+
+        def source(**changes):
+            return job_section("source", str(self.daemon.root / "shop.py"), **first | changes)
+
+        self.drain(source())
+        self.drain(source(dsn="ldap://me:two@a/x", brokers=["a", "b"], username="b", api_token="b", client_id="b", identity="b.pem",
+                          pin="second-pin", resources=["https://a/1", "https://a/2"], wait="2s", host="127.0.0.1", size=2))
+        self.daemon.config.write_text('connectors_dir = "moved"\n' + self.daemon.config.read_text().replace("connectors_dir", "# connectors_dir"))
+        (self.daemon.root / "connectors.d").rename(self.daemon.root / "moved")
+        self.assertNotIn("changed", self.daemon.cli("run", "--until-drained"))
+        (self.daemon.root / "connectors.d").symlink_to("moved")
+        moved = source(directory="b", tenant=2, region={"zone": "b"}, dsn="ldap://me:two@b/x", brokers=["c"], host="b")
+        self.assertIn("brokers and directory setting and dsn and host and region.zone and tenant changed", self.drain(moved, code=1))
         self.delivers("a")
 
     def test_an_older_edition_warns_and_keeps_its_behaviour(self):
