@@ -52,6 +52,13 @@ class IntoPostgres(Job):
     def sql(self, script: str) -> list[str]:
         return postgres().sql(self.name, f"SET TimeZone = 'UTC'; {script}").splitlines()
 
+    def test_the_copy_command_loads_a_measurement(self) -> None:
+        self.write(*(f"m,meter=m{n} kwh=1.5 {self.recently}" for n in range(4)))
+        source = f"influxdb+https://sluice:{PASSWORD}@127.0.0.1:{self.server.port}/{self.name}?measurement=m"
+        run("env", f"XDG_STATE_HOME={self.daemon.root}", PROGRAM, "copy", source, postgres().uri(self.name), "--table", "power",
+            f"--source-option=tls.ca_file={self.server.tls.ca}")
+        self.assertEqual(self.sql("SELECT count(*), sum(kwh) FROM power"), ["4|6"])
+
     def test_a_late_point_is_counted_once(self) -> None:
         self.write(*(f"m,meter=m{n} kwh=1 {self.recently}" for n in range(100)))
         self.drain(self.sink)

@@ -283,13 +283,17 @@ class Copy(Case):
         self.copy(f"lake/{self.name}", SHOP, "--table", "docs")
         self.assertEqual(self.sql("SELECT _id FROM docs WHERE zip = '01067'"), "b")
 
-    def test_follows_updates(self) -> None:
-        process = self.start(self.source, SHOP, "--table", "docs", "--follow", "--source-option", "poll_interval=100ms")
-        for code in "1", "2":
-            self.put({"a": {"zip": code}})
-            wait_for(lambda code=code: self.sql("SELECT to_regclass('docs')") and self.sql("SELECT zip FROM docs ORDER BY _id").split() == [code, "01067"], "the rows")
-        process.send_signal(signal.SIGTERM)
-        self.finish(process)
+    def test_follows_updates_and_resumes(self) -> None:
+        def zips() -> list[str]:
+            return self.sql("SELECT zip FROM docs ORDER BY _id").split() if self.sql("SELECT to_regclass('docs')") else []
+
+        for codes in "12", "34":
+            process = self.start(self.source, SHOP, "--table", "docs", "--follow", "--source-option", "poll_interval=100ms")
+            for code in codes:
+                self.put({"a": {"zip": code}})
+                wait_for(lambda code=code, process=process: process.poll() is not None or zips() == [code, "01067"], "the rows")
+            process.send_signal(signal.SIGTERM)
+            self.finish(process)
 
     def test_a_saved_job_has_no_password(self) -> None:
         saved = self.copy(self.source, SHOP, "--save", "job")
@@ -299,6 +303,7 @@ class Copy(Case):
     def test_wrong_arguments_are_refused(self) -> None:
         self.assertIn("needs the setting `index`; add it to the URL", self.refusal(self.address, SHOP, "--table", "docs", code=2))
         self.assertIn("with --table", self.refusal(self.source + ",other", SHOP, code=2))
+        self.assertIn("with --table", self.refusal(self.source + "?x=1", SHOP, code=2))
         self.assertIn("applies only to a copy of files", self.refusal(self.source, SHOP, "--upsert", code=2))
         self.assertIn("no such index", self.refusal(self.source + "x", SHOP))
         self.assertIn("no open index matches", self.refusal(self.source + "x*", SHOP))

@@ -30,6 +30,8 @@ std::string without_extensions(std::string name, std::initializer_list<std::stri
 
 // The name of the file or directory, or the text before a pattern's first wildcard: `orders-*.csv` and `orders/*.csv` give `orders`.
 std::string default_table_name(const CopyAddress& source) {
+  // The parameters may select a table in the path's database.
+  if (source.is_plugin() && !source.url.parameters.empty()) return "";
   std::error_code ignored;
   const bool is_local = source.kind == AddressKind::kLocal;
   const std::string& text = is_local ? source.shown : source.is_plugin() ? source.database : source.path;
