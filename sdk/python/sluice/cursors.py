@@ -11,17 +11,18 @@ from collections.abc import Sequence
 from decimal import Decimal
 from typing import Any, NamedTuple
 
+from ._paging.instants import comparable
+from ._paging.ties import Ties, id_of
 from .errors import ConnectorError, FatalError
 from .exact_json import from_json, to_json
 from .records import Record
 
-_TIES_MAX = 1000
 _SEEN_MAX = 10_000  # of a page that is emitted in part; a restart repeats its further records
-_LISTS = ("ties", "seen", "versions")
+_LISTS = ("ties", "seen", "versions", "early_ties")
 _TIME = re.compile(r"\d{4}-\d\d-\d\d([T ]\d\d:\d\d[\d:.]*(Z|[+-][\d:]+)?)?"  # ISO 8601
                    r"|(\w{3}, )?\d\d? \w{3} \d{4} \d\d:\d\d(:\d\d)?( \S+)?")  # mail and HTTP
-_ORDER_HINT = "ask for ascending order, or set `newest_first = True`; if items can share a value such as a time, use the cursor [value, id] and sort by both"
-UNIQUE_HINT = "if no two items can share a cursor, set `unique_cursors = True` in the class; otherwise use the cursor [value, id] and sort by both"
+_ORDER_HINT = "ask for ascending order, or set `newest_first = True`; if items can share a value such as a time, use the cursor [value, id]"
+UNIQUE_HINT = "if no two items can share a cursor, set `unique_cursors = True` in the class; otherwise use the cursor [value, id]"
 
 
 def as_stored(cursor: Any) -> Any:
@@ -38,7 +39,7 @@ def is_opaque(cursor: Any) -> bool:
 
 def value_of(cursor: Any) -> Any:
     """The number or the time of a stored cursor. It is 0 for an opaque one."""
-    return cursor[0] if isinstance(cursor, list) else cursor if isinstance(cursor, int | Decimal) else 0
+    return comparable(cursor[0]) if isinstance(cursor, list) else cursor if isinstance(cursor, int | Decimal) else 0
 
 
 def digest(*fields: bytes | None) -> str:
@@ -103,6 +104,24 @@ def _check_ascending(cursors: list[Any]) -> None:
         raise ConnectorError("paging.order", f"the back end returned the cursor {later} after {earlier}", hint=_ORDER_HINT)
 
 
+def _checked_values(cursors: list[Any]) -> list[Any]:
+    """Returns the values of list cursors, which must not descend. The ids may come in any order, but must distinguish the records."""
+    values = list(map(value_of, cursors))
+    tied: set[bytes] = set()
+    for index, (earlier, later) in enumerate(itertools.pairwise(values)):
+        if earlier < later:
+            tied.clear()
+            continue
+        if earlier != later:
+            raise ConnectorError("paging.order", f"the back end returned the cursor {cursors[index + 1]} after {cursors[index]}", hint=_ORDER_HINT)
+        if not tied:
+            tied.add(id_of(cursors[index]))
+        if (identity := id_of(cursors[index + 1])) in tied:
+            raise ConnectorError("paging.order", f"several records have the cursor {cursors[index + 1]}", hint="use an id that no two items share")
+        tied.add(identity)
+    return values
+
+
 class Overlap(NamedTuple):
     """A request after `cursor` returns the last emitted record again, and any item that shares its cursor."""
 
@@ -121,16 +140,15 @@ class Overlap(NamedTuple):
 
 
 class Mark(NamedTuple):
-    """`ties` are the emitted list cursors whose first item, usually a time, equals that of `cursor`. They reveal an item that appears late with that time."""
+    """A list cursor is a value, usually a time, and an id that only identifies. `ties` are the emitted records with that value."""
 
     cursor: Any = None
-    ties: Sequence[Any] = ()
+    ties: Ties | None = None
     overlap: Overlap | None = None  # if the cursor is a record's, and no list
     token: Any = None  # of the current page, if its records have no cursors
     seen: Sequence[str] = ()  # the fingerprints of that page's emitted records
     cursor_is_token: bool = False  # `cursor` is a page's although the records have cursors too
     following: tuple[Any, Any] | None = None  # the cursor and token of the next request, if the records have cursors; it is not stored
-    versions: Sequence[str | None] = ()  # the fingerprints of the `ties`, which reveal an update within that time; older states have none
 
     @staticmethod
     def from_state(state: Any) -> "Mark":
@@ -142,11 +160,13 @@ class Mark(NamedTuple):
         if "pass" in state:
             raise FatalError("paging.corrupt_state", "the stored state is inside a newest-first pass, but the source now reads oldest first",
                              hint="import a valid state, or run `sluice state reset`")
-        return Mark(state["cursor"], state.get("ties") or (), Overlap(*overlap) if overlap else None, state.get("token"), tuple(state.get("seen", ())),
-                    bool(state.get("cursor_is_token")), versions=state.get("versions", ()))
+        if not all(isinstance(tie, list) for tie in state.get("ties", ())):
+            raise corrupt_state()
+        return Mark(state["cursor"], Ties.from_state(state) if state.get("ties") else None, Overlap(*overlap) if overlap else None, state.get("token"),
+                    tuple(state.get("seen", ())), bool(state.get("cursor_is_token")))
 
     def to_state(self) -> dict[str, Any]:
-        optional = {"ties": self.ties, "versions": self.versions, "overlap": self.overlap and list(self.overlap), "seen": self.seen,
+        optional = {**(self.ties.to_state() if self.ties else {}), "overlap": self.overlap and list(self.overlap), "seen": self.seen,
                     "cursor_is_token": self.cursor_is_token}
         return {"cursor": self.cursor} | ({} if self.token is None else {"token": self.token}) | {key: value for key, value in optional.items() if value}
 
@@ -157,13 +177,10 @@ class Mark(NamedTuple):
             return self
         if not isinstance(last, list):
             return Mark(last, overlap=Overlap.of(as_stored(records[-2].cursor) if len(records) > 1 else self.cursor, records[-1]))
-        tied = itertools.takewhile(lambda record: as_stored(record.cursor)[:1] == last[:1], reversed(records))
-        latest = [(as_stored(record.cursor), fingerprint(record)) for record in itertools.islice(tied, _TIES_MAX)]
-        earlier = (self.ties or [self.cursor]) if self.cursor is not None and self.cursor[:1] == last[:1] else []
-        cursor_of = operator.itemgetter(0)
-        pairs = sorted([*latest, *zip(earlier, itertools.chain(self.versions, itertools.repeat(None)))], key=cursor_of)
-        ties = [next(versions) for _, versions in itertools.groupby(pairs, cursor_of)][-_TIES_MAX:]
-        return Mark(ties[-1][0], [cursor for cursor, _ in ties], versions=[version for _, version in ties])
+        value = value_of(last)
+        tied = itertools.takewhile(lambda pair: value_of(pair[0]) == value, ((as_stored(record.cursor), record) for record in reversed(records)))
+        earlier = self._known_ties() if isinstance(self.cursor, list) and value_of(self.cursor) == value else Ties()
+        return Mark(last, earlier.added([(cursor, fingerprint(record)) for cursor, record in tied][::-1]))
 
     def new_records(self, records: list[Record], may_precede: bool = False) -> list[Record]:
         """Drops the records that an inclusive query returns again. `may_precede`: the page belongs to a listing that may begin before the cursor."""
@@ -174,12 +191,16 @@ class Mark(NamedTuple):
         if is_opaque(first):
             return records[self._first_new_opaque(cursors):]
         try:
+            if any(isinstance(cursor, list) != isinstance(first, list) for cursor in (*cursors, first if self.cursor is None else self.cursor)):
+                raise TypeError
+            if isinstance(first, list):
+                return self._new_by_value(records, cursors, may_precede)
             _check_ascending(cursors)
-            if self.cursor is None or self.cursor < cursors[0]:
+            if self.cursor is None or self.cursor < first:
                 return records
-            if not may_precede and self.cursor not in cursors and not (isinstance(self.cursor, list) and self.cursor[:1] == first[:1]):
-                _check_ascending([self.cursor, cursors[0]])
-            return [record for record, cursor in zip(records, cursors) if self.cursor < cursor or self._is_new_tie(record, cursor)]
+            if not may_precede and self.cursor not in cursors:
+                _check_ascending([self.cursor, first])
+            return [record for record, cursor in zip(records, cursors) if self.cursor < cursor]
         except TypeError:
             raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {self.cursor!r}",
                              hint="use one kind of cursor; after changing it, run `sluice state reset`") from None
@@ -197,17 +218,36 @@ class Mark(NamedTuple):
                                  hint=f"give each record a key that does not change; {UNIQUE_HINT}")
         return later[at + 1:]
 
-    def may_have_forgotten(self, record: Record) -> bool:
-        """Whether the record shares the cursor's time but precedes the remembered ties, so that it is dropped even if it is new."""
-        return len(self.ties) >= _TIES_MAX and isinstance(cursor := as_stored(record.cursor), list) and bool(self.cursor[:1] <= cursor < self.ties[0])
-
-    def _is_new_tie(self, record: Record, cursor: Any) -> bool:
-        if not self.ties or cursor[:1] != self.cursor[:1]:
+    def are_updates(self, records: Sequence[Record]) -> bool:
+        """Whether all the records were emitted before, with the same cursor and another content."""
+        if not self.ties or not records or value_of(as_stored(records[-1].cursor)) != value_of(self.cursor):
             return False
-        if cursor in self.ties:
-            index = self.ties.index(cursor)
-            return index < len(self.versions) and self.versions[index] not in (None, fingerprint(record))
-        return not self.may_have_forgotten(record)
+        return self.ties.by_id().keys() >= {id_of(as_stored(record.cursor)) for record in records}
+
+    def relists_forgotten(self, records: Sequence[Record]) -> bool:
+        """Whether the query returns to ties that are too many to remember. A query that filters by both time and id never does."""
+        if not self.ties or not self.ties.has_gap:
+            return False
+        precedes, value = self.ties.precedes_recent(), value_of(self.cursor)
+        return any(value_of(cursor) == value and precedes(cursor) for cursor in (as_stored(record.cursor) for record in records))
+
+    def _known_ties(self) -> Ties:
+        return self.ties or Ties([self.cursor])  # an imported state has only the cursor
+
+    def _new_by_value(self, records: list[Record], cursors: list[Any], may_precede: bool) -> list[Record]:
+        values, own = _checked_values(cursors), value_of(self.cursor)
+        if self.cursor is None or own < values[0]:
+            return records
+        # A query that rounds the time down lists earlier records too. They are unread if the back end goes backwards, or sorts times as text.
+        if not may_precede and own not in values and (values[-1] < own or self.cursor[0] < cursors[0][0]):
+            raise ConnectorError("paging.order", f"the back end returned the cursor {cursors[0]} after {self.cursor}", hint=_ORDER_HINT)
+        recent, precedes = self._known_ties().by_id(), self._known_ties().precedes_recent()
+
+        def is_new_tie(record: Record, cursor: list[Any]) -> bool:
+            known = recent.get(id_of(cursor))
+            return not precedes(cursor) if known is None else known[1] not in (None, fingerprint(record))
+
+        return [record for record, cursor, value in zip(records, cursors, values) if own < value or (own == value and is_new_tie(record, cursor))]
 
     def _first_new_opaque(self, cursors: list[Any]) -> int:
         shared, count = collections.Counter(map(repr, cursors)).most_common(1)[0]

@@ -30,7 +30,8 @@ from .results import SourceWriter
 class PagedSource(Source[S]):
     """Stores the position with the records, emits records again if they were not stored, and waits between requests once it has caught up.
 
-    A cursor is any JSON value. Numbers and lists, such as [time, id], must be in order. Other values are opaque.
+    A cursor is any JSON value. Numbers must be in order, and so must the times of [time, id], whose id only identifies. Other values are opaque.
+    A time is a number, a datetime, or a text in the format of ISO 8601, mail or HTTP. Texts are compared by their instant, in UTC if they have no offset.
     Unless the cursor is a list, each oldest-first request starts one record early, which reveals an item that shares the last record's cursor.
     """
 

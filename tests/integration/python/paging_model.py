@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """An API that changes while a PagedSource reads it. tests/unit/sdk/paging_model.hpp is the same in C++."""
 import dataclasses
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta, timezone
 
 import sluice
 from sluice.testing import SourceDriver
+
+START, TICK = datetime(2026, 3, 1, 9, 59, 59, tzinfo=UTC), timedelta(milliseconds=250)
 
 
 def http_error(status):
@@ -28,6 +30,9 @@ class Api:
     newest_first: bool = True
     size: int = 3
     lookback: timedelta | None = None
+    ties: str = "ascending"  # or descending, scattered: the order of the ids that share a time
+    times: str = "number"  # or utc, offsets: RFC 3339, with a fraction only if it is not zero
+    query: str = "exclusive"  # or inclusive: it compares only the time
 
     def __post_init__(self):
         self.rows, self.clock, self.last_id = {}, 1, 0
@@ -103,11 +108,21 @@ class Api:
             raise sluice.PageTokenExpired
         return token[1]
 
+    def _rank(self, row_id):
+        return {"ascending": row_id, "descending": -row_id, "scattered": row_id * 7919 % 100_003}[self.ties]
+
     def _place(self, row):
-        return [row.time if self.cursor == "time" else 0, row.id]
+        return [row.time, self._rank(row.id)] if self.cursor == "time" else [0, row.id]
 
     def _place_of_cursor(self, cursor):
-        return cursor if self.cursor == "time" else [0, int(cursor)]
+        if self.cursor != "time":
+            return [0, int(cursor)]
+        time = cursor[0] if self.times == "number" else (datetime.fromisoformat(cursor[0]) - START) / TICK
+        return [time, self._rank(cursor[1]) if self.query == "exclusive" else 10**9 if self.newest_first else -10**9]
+
+    def _time(self, row):
+        zone = timezone(timedelta(hours=row.id % 3 - 1 if self.times == "offsets" else 0))
+        return row.time if self.times == "number" else (START + row.time * TICK).astimezone(zone).isoformat().replace("+00:00", "Z")
 
     def _beyond(self, rows, place):
         return [row for row in rows if (self._place(row) < place if self.newest_first else self._place(row) > place)]
@@ -125,4 +140,4 @@ class Api:
     def _records(self, rows):
         return [sluice.Record(f"{row.id}v{row.version}", key=row.id, children={"a": row.id, "b": row.id} if row.children else None,
                               problem="bad" if row.is_rejected else None, skip=row.is_unwanted,
-                              cursor={"number": row.id, "time": (row.time, row.id), "opaque": str(row.id), "none": None}[self.cursor]) for row in rows]
+                              cursor={"number": row.id, "time": (self._time(row), row.id), "opaque": str(row.id), "none": None}[self.cursor]) for row in rows]

@@ -267,7 +267,7 @@ class UnusualBackEnds(unittest.TestCase):
         self.assertEqual(values(driver.records), list("43215"))
 
     def test_forgotten_ties_are_reported_if_the_query_lists_them_again(self):
-        for count, by_id, conditions in ((1000, False, {}), (1200, True, {}), (1200, False, {"paging.ties": "warning"})):
+        for count, by_id, conditions in ((10_000, False, {}), (10_200, True, {}), (10_200, False, {"paging.ties": "warning"})):
             cursors = [[5, n] for n in range(count)]
 
             def fetch(request, cursors=cursors, by_id=by_id):
@@ -400,6 +400,55 @@ class UnusualBackEnds(unittest.TestCase):
             self.assertEqual((len(driver.records), api.expected() - set(values(driver.records))), (500 if deletes else 400, set()))
 
 
+class TimeCursors(unittest.TestCase):
+    def test_every_spelling_of_a_time_is_ordered_by_its_instant(self):
+        times = ["2026-03-01", "2026-03-01T10:00Z", "2026-03-01T10:00:00.000000001Z", "2026-03-01T10:00:00.00000001Z", "2026-03-01 10:00:00,5",
+                 "2026-03-01T05:00:01-0500", "2026-03-01T11:00:02+01:00[Europe/Paris]", "2026-03-01 10:00:03 +0000 UTC", "Sun, 01 Mar 2026 10:00:04 GMT",
+                 "Mon, 02 Mar 2026 01:00:00 +0100", "2026-03-02T05:31:00+05:30"]
+        rows = at(*([time, 0] for time in times))
+        driver = source_of(lambda request: rows[times.index(request.after[0]) if request.after else 0:][:2])
+        for _ in times:
+            driver.poll(max_records=1)
+            driver.restart()
+        self.assertEqual(values(driver.records), values(rows))
+
+    def test_times_that_descend_and_ids_that_repeat_are_refused(self):
+        whole, later = "2026-03-01T10:00:00Z", "2026-03-01T10:00:00.250Z"
+        for first, second in (([[later, 1], [whole, 2]], []), ([[later, 1]], [[whole, 2], ["2026-03-02", 3]]), ([[5, 1]], [[4, 2]]), ([[5, 1], [5, 2], [5, 1]], [])):
+            with self.assertRaises(sluice.ConnectorError) as raised:
+                source_of(lambda request, first=first, second=second: at(*(second if request.after else first))).drain()
+            self.assertEqual(raised.exception.code, "paging.order")
+
+    def test_a_query_may_round_the_time_down(self):
+        rows = [[1100, "a"], [1200, "b"]]
+        driver = source_of(lambda request: at(*(row for row in rows if not request.after or row[0] >= request.after[0] // 1000 * 1000)))
+        driver.drain()
+        rows[1] = [2500, "b"]
+        self.assertEqual(values(driver.drain()), ["[2500, 'b']"])
+
+    def test_ids_need_not_be_comparable(self):
+        self.assertEqual(len(source_of(lambda _: at([5, "a"], [5, 1], [5, None], [5, {"shard": 2}])).drain()), 4)
+
+    def test_a_state_of_release_0_5_that_has_forgotten_ties_repeats_none(self):
+        rows = [["2026-03-01T10:00:00Z", n] for n in range(1500)]
+        driver = source_of(lambda _: sluice.Page(at(*rows), caught_up=True))
+        driver.state = sluice.to_json({"cursor": rows[1199], "ties": rows[200:1200]})
+        for _ in range(5):
+            driver.restart()
+            driver.poll(max_records=100)
+        self.assertEqual(values(driver.records), values(at(*rows[1200:])))
+
+    def test_too_many_unordered_ties_are_reported_and_repeat_only_at_the_poll_interval(self):
+        api = Api("time", newest_first=False, size=6000, ties="scattered", query="inclusive")
+        api.insert(10_500, tick=0)
+        driver = api.driver()
+        for _ in range(10):
+            if not driver.context.finished:
+                driver.poll(max_records=20_000)
+        self.assertEqual((driver.context.finished, severities(driver)), (True, {"paging.ties": "warning"}))
+        self.assertEqual(set(values(driver.records)), api.expected())
+
+
 class RandomRun:
     """Changes the back end, fails requests, rejects batches in flight and restarts the source."""
 
@@ -483,6 +532,7 @@ class Random(unittest.TestCase):
                 rng = random.Random(f"{seed} {kind} {round_number}")
                 looks_back = round_number % 4 > 1 and kind[0] in ("number", "time")
                 api, expires = Api(*kind, size=rng.randrange(3, 8), lookback=HOUR * looks_back), round_number % 2
+                api.times = rng.choice(("number", "utc", "offsets"))
                 run = RandomRun(api, rng)
                 for _ in range(200):
                     run.step(expires)

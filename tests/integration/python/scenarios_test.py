@@ -17,7 +17,7 @@ from tests.support.command_line import SOURCE, main
 class Run:
     def __init__(self, test, variant):
         lookback = timedelta(hours=variant["lookback_hours"]) if "lookback_hours" in variant else None
-        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size"}}, lookback=lookback)
+        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size", "ties", "times", "query"}}, lookback=lookback)
         self.test, self.driver, self.checked = test, self.api.driver(), 0
         self.insert, self.begin, self.commit, self.drain = self.api.insert, self.api.begin, self.api.commit, self.driver.drain
 

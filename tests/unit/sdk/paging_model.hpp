@@ -20,6 +20,7 @@ namespace sluice::paging_model {
 
 enum class CursorKind : std::uint8_t { kNumber, kTime, kOpaque, kNone };
 enum class Paging : std::uint8_t { kToken, kCursor, kNumbered };
+enum class TieOrder : std::uint8_t { kAscending, kDescending, kScattered };
 
 inline ConnectorError http_error(int status) {
   return {"http.status", "status " + std::to_string(status), {.http_status = status}};
@@ -44,6 +45,8 @@ struct Api {
   bool newest_first = true;
   std::int64_t size = 3;
   std::optional<Duration> lookback = {};
+  TieOrder ties = TieOrder::kAscending;  // of the ids that share a time
+  bool is_inclusive = false;             // the query compares only the time
   std::map<std::int64_t, Row> rows = {};
   std::map<std::int64_t, Row> uncommitted = {};
   std::int64_t clock = 1;
@@ -124,7 +127,12 @@ struct Api {
     return at;
   }
 
-  [[nodiscard]] Place place(const Row& row) const { return {cursor == CursorKind::kTime ? row.time : 0, row.id}; }
+  [[nodiscard]] std::int64_t rank(std::int64_t id) const {
+    if (ties == TieOrder::kScattered) return id * 7919 % 100'003;
+    return ties == TieOrder::kAscending ? id : -id;
+  }
+
+  [[nodiscard]] Place place(const Row& row) const { return {cursor == CursorKind::kTime ? row.time : 0, rank(row.id)}; }
 
   void keep_beyond(std::vector<Row>& listed, Place at) const {
     std::erase_if(listed, [&](const Row& row) { return newest_first ? place(row) >= at : place(row) <= at; });
@@ -138,7 +146,8 @@ struct Api {
     std::ranges::sort(listed, [&](const Row& a, const Row& b) { return newest_first ? place(b) < place(a) : place(a) < place(b); });
     const std::optional<Cursor>& bound = newest_first ? request.before : request.after;
     if (!bound || (newest_first && paging != Paging::kCursor)) return listed;
-    const Place at = cursor == CursorKind::kNumber ? Place{0, bound->value()} : Place{bound->value(), std::stoll(bound->id())};
+    Place at = cursor == CursorKind::kNumber ? Place{0, bound->value()} : Place{bound->value(), rank(std::stoll(bound->id()))};
+    if (is_inclusive) at.second = newest_first ? INT64_MAX : INT64_MIN;
     if (newest_first && cursor == CursorKind::kOpaque && !rows.contains(at.second)) throw http_error(400);
     keep_beyond(listed, at);
     return listed;

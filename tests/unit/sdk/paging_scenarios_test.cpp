@@ -21,13 +21,16 @@ namespace {
 
 using Variant = std::map<std::string, std::string>;
 
+// Ignores `times`: a C++ cursor holds a number, so the spelling of a time cannot reach it.
 Api api_of_variant(Variant variant) {
-  variant.insert({{"cursor", "number"}, {"paging", "token"}, {"newest_first", "true"}, {"size", "3"}});
+  variant.insert({{"cursor", "number"}, {"paging", "token"}, {"newest_first", "true"}, {"size", "3"}, {"ties", "ascending"}});
   const auto index = [&](const char* name, const Texts& values) { return std::ranges::find(values, variant[name]) - values.begin(); };
   Api api{.cursor = static_cast<CursorKind>(index("cursor", {"number", "time", "opaque", "none"})),
           .paging = static_cast<Paging>(index("paging", {"token", "cursor", "numbered"})),
           .newest_first = variant["newest_first"] == "true",
-          .size = std::stoi(variant["size"])};
+          .size = std::stoi(variant["size"]),
+          .ties = static_cast<TieOrder>(index("ties", {"ascending", "descending", "scattered"})),
+          .is_inclusive = variant["query"] == "inclusive"};
   if (variant.contains("lookback_hours")) api.lookback = std::chrono::hours(std::stoi(variant["lookback_hours"]));
   return api;
 }

@@ -131,7 +131,7 @@ def _has_records_beyond(tie: list[Any], sign: int, request_from: Callable[[Any],
         if not records:
             return False
         values = (value_of(as_stored(record.cursor)) for record in records)
-        if any(value > tie[0] if sign > 0 else value < tie[0] for value in values):
+        if any(value > value_of(tie) if sign > 0 else value < value_of(tie) for value in values):
             return True
     return None if times else True
 
@@ -153,7 +153,7 @@ def fullness_of_ties(sizes: PageSizes, size: int, tie: list[Any], sign: int, req
     sizes.observe(len(first_page.records))
     if len(first_page.records) > size or first_page.next_token is not None:
         return Fullness.NOT_FULL
-    if len(first_page.records) == size and any(value_of(as_stored(record.cursor)) != tie[0] for record in first_page.records):
+    if len(first_page.records) == size and any(value_of(as_stored(record.cursor)) != value_of(tie) for record in first_page.records):
         return Fullness.FULL
     return Fullness.POSSIBLY_FULL if is_usual_cap(size) else Fullness.NOT_FULL
 

@@ -14,6 +14,7 @@ from ..errors import SluiceError
 from ..exact_json import to_json
 from ..pages import PageRequest
 from ..records import Record
+from .instants import comparable
 from .listing import EMPTY_PAGES_MAX, Listing, Loaded, Response, is_throttled
 from .watermark import Feed
 
@@ -62,7 +63,7 @@ class Tracked(NamedTuple):
     def from_state(inner: Mark | Feed, state: Any) -> "Tracked":
         try:
             floor, entries = (state or {}).get("lookback", Window())
-            return Tracked(inner, Window(floor, sorted((value, identity) for value, identity in entries)))
+            return Tracked(inner, Window(comparable(floor), sorted((comparable(value), identity) for value, identity in entries)))
         except (TypeError, ValueError):
             raise corrupt_state() from None
 
@@ -82,7 +83,8 @@ class Tracked(NamedTuple):
     def with_late(self, records: Sequence[Record]) -> "Tracked":
         inner = self.inner
         if isinstance(inner, Mark):
-            inner = inner.after([record for record in records if value_of(as_stored(record.cursor)) == value_of(self.top)])
+            tied = [record for record in records if value_of(as_stored(record.cursor)) == value_of(self.top)]
+            inner = inner.after(tied)._replace(cursor=inner.cursor)  # the back end lists them before the cursor
         return Tracked(inner, self.window.added(records, _WINDOW_MAX_IN_SWEEP))
 
 

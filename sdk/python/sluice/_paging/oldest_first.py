@@ -9,6 +9,7 @@ from ..errors import ConnectorError, FatalError, SluiceError
 from ..pages import PageRequest, PageTokenExpired
 from ..records import Record
 from .listing import Fullness, Listing, Loaded, Response, fullness_of_ties, has_page_tokens, is_throttled
+from .ties import TIES_MAX
 
 _STUCK_HINT = ("check that fetch sends the cursor and asks for ascending order; if a whole page shares one time, raise the page size; "
                "if the page was not full, return Page(records, caught_up=True)")
@@ -24,7 +25,7 @@ class OldestFirst(Listing):
         self._fetch, self._unique_cursors = fetch, unique_cursors
         self._previous_first: Any = None  # the first cursor of the previous page of this listing
         self._sent = PageRequest()
-        self._reported_time: list[Any] | None = None  # of the ties in the condition paging.ties
+        self._reported_time: Any = None  # of the ties in the condition paging.ties
 
     def load(self, position: Mark) -> Loaded:
         mark = position
@@ -91,7 +92,7 @@ class OldestFirst(Listing):
         token, listed = self._sent.page_token, page.records
         has_tokens = token is not None or page.next_token is not None
         records = mark.new_records(listed, may_precede=has_tokens)
-        if records and mark.versions and all(as_stored(record.cursor) in mark.ties for record in records):
+        if mark.are_updates(records):
             # A field that differs in every response is no update, and would be emitted without end.
             again = set(map(fingerprint, self._request(self._sent.after, token).records))
             records = [record for record in records if fingerprint(record) in again]
@@ -106,24 +107,25 @@ class OldestFirst(Listing):
         must_wait = self.trail.must_wait(not records and next_token is not None and not page.caught_up)
         end = mark.after(records)._replace(following=None if next_token is None else (self._sent.after, next_token))
         self._report_ties(mark, listed, end)
-        return Loaded(mark, records, end, Mark.after, page.caught_up or must_wait or (not records and next_token is None))
+        is_exhausted = next_token is None and (not records or self._reported_time is not None)  # forgotten ties may look new in every listing
+        return Loaded(mark, records, end, Mark.after, page.caught_up or must_wait or is_exhausted)
 
     def _report_ties(self, mark: Mark, listed: list[Record], end: Mark) -> None:
-        """A query that filters by both time and id never lists forgotten ties, and gets no warning."""
-        if self._reported_time is not None and self._reported_time != end.cursor[:1]:
+        if self._reported_time is None and mark.relists_forgotten(listed):
+            self._reported_time = value_of(mark.cursor)
+            self.context.set_condition("paging.ties", f"too many items share one timestamp to remember (at most {TIES_MAX}); "
+                                       "if their ids ascend, a late one with a low id is missed, and otherwise some repeat",
+                                       hint="use a finer timestamp; the warning ends with the next newer item")
+        if self._reported_time is not None and self._reported_time != value_of(end.cursor):
             self._reported_time = None
             self.context.clear_condition("paging.ties")
-        if self._reported_time is None and any(map(mark.may_have_forgotten, listed)):
-            self._reported_time = mark.cursor[:1]
-            self.context.set_condition("paging.ties", f"over {len(mark.ties)} items share one timestamp; a further one is found only if its id is among the highest",
-                                       hint="use a finer timestamp; the warning ends with the next newer item")
 
     def _may_hide_records(self, mark: Mark, page: Response) -> bool:
         """An inclusive query repeats the last record, or those that share its time. They hide later records only if they fill the page."""
         size = len(page.records)
         if page.caught_up or size < 2 or not self.sizes.may_be_full(size):
             return False
-        if self.sizes.is_full(size) or page.next_token is not None or not mark.ties or as_stored(page.records[0].cursor)[:1] != mark.cursor[:1]:
+        if self.sizes.is_full(size) or page.next_token is not None or not mark.ties or value_of(as_stored(page.records[0].cursor)) != value_of(mark.cursor):
             return True
         fullness = fullness_of_ties(self.sizes, size, mark.cursor, 1, self._probe)
         return fullness is not Fullness.NOT_FULL and not has_page_tokens(size, self._fetch)
