@@ -63,6 +63,12 @@ class Run:
     def read_with_restarts(self, total, batch):
         self.read(total, batch, self.driver.restart)
 
+    def restart_after_each_batch(self, total, batch):
+        """The source may need several polls to pass the items that it has emitted."""
+        while len(self.driver.records) < total:
+            self.read(len(self.driver.records) + 1, batch)
+            self.driver.restart()
+
     def expect_new(self, payloads):
         """The records since the last such step. A child's topic is its kind."""
         records, self.checked = self.driver.records[self.checked:], len(self.driver.records)

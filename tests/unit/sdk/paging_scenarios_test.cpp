@@ -41,24 +41,26 @@ class ScenarioRun {
 
   void step(const Texts& words) {
     const auto number = [&](std::size_t i) { return i < words.size() ? std::stoi(words[i]) : 0; };
-    const std::map<std::string, std::function<void()>> steps{{"insert", [&] { api_.insert(number(1), number(2)); }},
-                                                             {"insert_ties", [&] { api_.insert(number(1), 0, 0); }},
-                                                             {"insert_rejected", [&] { insert_marked(number(1), &Row::is_rejected); }},
-                                                             {"insert_unwanted", [&] { insert_marked(number(1), &Row::is_unwanted); }},
-                                                             {"begin", [&] { api_.begin(number(1)); }},
-                                                             {"commit", [&] { api_.commit(); }},
-                                                             {"delete", [&] { api_.rows.erase(number(1)); }},
-                                                             {"delete_emitted", [&] { delete_emitted(number(1)); }},
-                                                             {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
-                                                             {"outage", [&] { outage(number(1), number(2)); }},
-                                                             {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
-                                                             {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
-                                                             {"drain", [&] { reading_.drain(); }},
-                                                             {"expect_new", [&] { expect_new(words[1]); }},
-                                                             {"expect_all", [&] { expect_all(/*once=*/false); }},
-                                                             {"expect_all_once", [&] { expect_all(/*once=*/true); }},
-                                                             {"expect_idle", [&] { expect_idle(); }},
-                                                             {"expect_dead_letters", [&] { EXPECT_EQ(reading_.dead_letters, number(1)); }}};
+    const std::map<std::string, std::function<void()>> steps{
+        {"insert", [&] { api_.insert(number(1), number(2)); }},
+        {"insert_ties", [&] { api_.insert(number(1), 0, 0); }},
+        {"insert_rejected", [&] { insert_marked(number(1), &Row::is_rejected); }},
+        {"insert_unwanted", [&] { insert_marked(number(1), &Row::is_unwanted); }},
+        {"begin", [&] { api_.begin(number(1)); }},
+        {"commit", [&] { api_.commit(); }},
+        {"delete", [&] { api_.rows.erase(number(1)); }},
+        {"delete_emitted", [&] { delete_emitted(number(1)); }},
+        {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
+        {"outage", [&] { outage(number(1), number(2)); }},
+        {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
+        {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
+        {"restart_after_each_batch", [&] { restart_after_each_batch(number(1), number(2)); }},
+        {"drain", [&] { reading_.drain(); }},
+        {"expect_new", [&] { expect_new(words[1]); }},
+        {"expect_all", [&] { expect_all(/*once=*/false); }},
+        {"expect_all_once", [&] { expect_all(/*once=*/true); }},
+        {"expect_idle", [&] { expect_idle(); }},
+        {"expect_dead_letters", [&] { EXPECT_EQ(reading_.dead_letters, number(1)); }}};
     steps.at(words[0])();
     EXPECT_EQ(reading_.conditions(), Texts{});
     EXPECT_TRUE(has_outage_ || reading_.errors.empty());
@@ -89,6 +91,12 @@ class ScenarioRun {
       ASSERT_LT(polls, 200);
       reading_.poll(static_cast<std::uint32_t>(batch));
       if (restarts) reading_.restart();
+    }
+  }
+  void restart_after_each_batch(int total, int batch) {
+    while (std::ssize(reading_.log) < total && !::testing::Test::HasFatalFailure()) {
+      read(static_cast<int>(reading_.log.size()) + 1, batch, /*restarts=*/false);
+      reading_.restart();
     }
   }
   void expect_new(const std::string& expected) {

@@ -45,9 +45,9 @@ class _Instant(str):
     """It remains the back end's text, so that the state and `fetch` get that spelling."""
 
     __slots__ = ()
-    __eq__, __ne__ = _by_instant(operator.eq), _by_instant(operator.ne)  # type: ignore[assignment]
-    __lt__, __le__ = _by_instant(operator.lt), _by_instant(operator.le)  # type: ignore[assignment]
-    __gt__, __ge__ = _by_instant(operator.gt), _by_instant(operator.ge)  # type: ignore[assignment]
+    __eq__, __ne__ = _by_instant(operator.eq), _by_instant(operator.ne)
+    __lt__, __le__ = _by_instant(operator.lt), _by_instant(operator.le)
+    __gt__, __ge__ = _by_instant(operator.gt), _by_instant(operator.ge)
 
     def __hash__(self) -> int:
         return hash(_parse(str(self)))
