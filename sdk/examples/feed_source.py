@@ -13,7 +13,6 @@ class FeedSource(sluice.PagedSource[sluice.HttpApiSettings]):
 
     def connect(self) -> None:
         self.api = sluice.HttpApi(self.settings, self.context)
-        sluice.check_connectivity(self.context, self.settings.connect, lambda: self.api.get_json("items", {"limit": 1}))
 
     def fetch(self, cursor: object) -> sluice.Page:
         body = self.api.get_json("items", {"limit": self.page_request.limit, "page_token": self.page_request.page_token})

@@ -20,16 +20,13 @@ class RabbitmqSink(sluice.ChunkedSink[Settings]):
 
     chunk_records = 1  # pika waits for the confirmation of each message
 
-    def open(self) -> None:
-        sluice.check_connectivity(self.context, self.settings.connect, self.connect)
-        self.channel.queue_declare(self.settings.queue, passive=True)
-
     def connect(self) -> None:
         parameters = pika.URLParameters(self.settings.url.reveal())
         parameters.blocked_connection_timeout = 20  # a broker that is short of memory or disk stops reading
         self.connection = pika.BlockingConnection(parameters)
         self.channel = self.connection.channel()
         self.channel.confirm_delivery()
+        self.channel.queue_declare(self.settings.queue, passive=True)
 
     def close(self) -> None:
         self.connection.close()

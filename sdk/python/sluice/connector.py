@@ -5,22 +5,23 @@ A plugin offers every concrete connector class in its file whose name does not s
 `CONNECTORS = [Shop]`.
 """
 import abc
+import contextlib
 import dataclasses
 import inspect
 import typing
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Generic, TypeVar
 
+from ._hooks import calls_itself, is_hook
 from .blocks import BlockBatch, BlockResult
 from .context import Context
 from .errors import FatalError
 from .records import Assignment, Batch
 from .results import SourceWriter, WriteResult
+from .retries import BUGS, check_with_setting
 from .settings import Settings
 
 S = TypeVar("S", bound=Settings)
-
-_CALLS = ("open", "close", "connect", "fetch", "fetch_children", "poll", "on_result", "pause", "resume", "assign", "revoke", "write", "push", "flush")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,18 +34,25 @@ class Action:
 
 
 class Connector(abc.ABC, Generic[S]):
-    """Each restart gets a new object. Calls come one at a time. The first line of the docstring is the connector's summary."""
+    """Each restart gets a new object. Calls come one at a time. The first line of the docstring is the connector's summary.
+
+    Any connector may define `connect(self)`, which makes one attempt to connect and log in. It runs after `open`, and is retried as the setting
+    `connect` says if that is a RetryPolicy, and otherwise with the default policy. A class that defines `open` and calls `self.connect` itself
+    keeps control of it. Unless the class defines `close`, a method `disconnect(self)` runs in its place.
+    """
 
     id: ClassVar[str] = ""  # defaults to the class name in snake case
     node_local: ClassVar[bool] = False
     bulk: ClassVar[bool] = False
     detached_actions: ClassVar[Sequence[Action]] = ()
     job_declaration: ClassVar[str] = ""  # TOML that tells `sluice init` what the connector produces or accepts
+    _calls: ClassVar[Sequence[str]] = ("open", "close", "connect", "fetch", "fetch_children", "poll", "on_result", "pause", "resume", "assign", "revoke",
+                                       "write", "write_blocks", "push", "flush")
 
     def __init_subclass__(cls) -> None:
         """Refuses a method whose call would return at once without running, because its records would count as delivered."""
         super().__init_subclass__()
-        for name in _CALLS:
+        for name in cls._calls:
             method = getattr(cls, name, None)
             if inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method) or (not name.startswith("fetch") and inspect.isgeneratorfunction(method)):
                 raise TypeError(f"{cls.__name__}.{name} must be an ordinary function, without async or yield; use asyncio.run inside it")
@@ -66,6 +74,23 @@ class Connector(abc.ABC, Generic[S]):
 
     def close(self) -> None:
         """Releases what `open` took. It is also called after a failed `open` and before a reconnection, and its errors are then ignored."""
+        if type(self).close is Connector.close and is_hook(type(self), "disconnect") and not calls_itself(type(self), "disconnect"):
+            getattr(self, "disconnect")()  # noqa: B009
+
+    def _check_connection(self) -> None:
+        """Follows an `open` that made no connectivity check. The base classes declare no `connect`, because it would hide a mixin's."""
+        if not is_hook(type(self), "connect"):
+            return
+        connect = getattr(self, "connect")  # noqa: B009
+
+        def connect_early() -> None:
+            with contextlib.suppress(*BUGS):  # a helper that connects on demand may need what a later call sets
+                connect()
+
+        if not calls_itself(type(self), "connect"):
+            check_with_setting(self.context, self.settings, connect)
+        elif getattr(type(self), "open", None) is Sink.open:
+            check_with_setting(self.context, self.settings, connect_early)
 
 
 class Source(Connector[S]):
@@ -82,7 +107,7 @@ class Source(Connector[S]):
 
     @abc.abstractmethod
     def open(self, state: Any) -> None:
-        """Connects, and resumes at the state of the last stored poll. It is None at the first start."""
+        """Resumes at the state of the last stored poll. It is None at the first start."""
 
     @abc.abstractmethod
     def poll(self, writer: SourceWriter) -> None:
@@ -109,7 +134,7 @@ class Sink(Connector[S]):
     writes_objects: ClassVar[bool] = False
 
     def open(self) -> None:
-        """Connects."""
+        """Prepares what needs no connection. `connect` follows."""
 
     def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int] | None:
         """The sink now also owns these partitions. With `own_positions`, map each assignment with a stored offset to the first offset that the back end lacks."""
@@ -120,8 +145,8 @@ class Sink(Connector[S]):
         """Makes one attempt. A raised record error applies to the first record that is not accepted yet."""
 
     def takes_blocks(self) -> bool:
-        """Asked after `open`. If it is true, the rows that the log holds as blocks go to `write_blocks` first."""
-        return False
+        """Asked after `open`. If it is true, the rows that the log holds as blocks go to `write_blocks` first. By default, a sink that defines it takes them."""
+        return type(self).write_blocks is not Sink.write_blocks
 
     def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
         """The rows that it does not accept come to `write` as records, also after a raised record error."""

@@ -16,6 +16,7 @@ from ._paging.children import Children, Pending
 from ._paging.lookback import Lookback, Tracked
 from ._paging.newest_first import NewestFirst
 from ._paging.oldest_first import OldestFirst
+from ._paging.probe import Probe
 from ._paging.reader import Level, Reader
 from ._paging.replay import Replay
 from ._paging.watermark import Feed
@@ -25,6 +26,7 @@ from .errors import FatalError
 from .pages import ChildRequest, Page, PageRequest
 from .records import Record
 from .results import SourceWriter
+from .retries import check_with_setting
 
 
 class PagedSource(Source[S]):
@@ -51,7 +53,7 @@ class PagedSource(Source[S]):
         return interval
 
     def connect(self) -> None:
-        """Runs the connectivity check."""
+        """Makes one attempt to connect, or only creates a client. The connectivity check runs it and the first `fetch`, whose page the first poll emits."""
 
     @abc.abstractmethod
     def fetch(self, cursor: Any) -> Page | Iterable[Record]:
@@ -66,27 +68,41 @@ class PagedSource(Source[S]):
         raise FatalError("plugin.contract", f'a record has the children "{request.kind}", but the source does not override fetch_children')
 
     def open(self, state: Any) -> None:
-        size = getattr(self.settings, "page_size", None)
-        limit = size if isinstance(size, int) and size > 0 else PageRequest.limit
-        replay = Replay()
-        fetch = replay.wrap(self.__fetch)
-        if self.newest_first:
-            items = Level(NewestFirst(self.context, limit, fetch), Feed.from_state(state))
-        else:
-            items = Level(OldestFirst(self.context, limit, fetch, lambda: self.unique_cursors), Mark.from_state(state))
-        lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
-        if lookback > timedelta(0):
-            items = Level(Lookback(items.listing, self.__fetch, lookback), Tracked.from_state(items.position, state))
-        children = Level(Children(self.context, limit, replay.wrap(self.fetch_children), fetch), Pending.from_state(state))
-        self.__reader = Reader(self.context, lambda: self.poll_interval, items, children, replay)
+        self.__state, self.__probe = state, Probe(has_position=state is not None)
+        self.__reader = self.__new_reader()
         self.context.set_finished(False)
-        self.connect()
+        if type(self).open is PagedSource.open:
+            check_with_setting(self.context, self.settings, self.connect, self.__request_first_page)
+        else:  # the override may go on to prepare `fetch`
+            check_with_setting(self.context, self.settings, self.connect)
 
     def poll(self, writer: SourceWriter) -> None:
         self.__reader.poll(writer)
 
     def on_result(self, batch_id: int, stored: bool) -> None:
         self.__reader.on_result(batch_id, stored)
+
+    def _check_connection(self) -> None:
+        if type(self).open is not PagedSource.open:
+            check_with_setting(self.context, self.settings, self.__request_first_page)
+
+    def __request_first_page(self) -> None:
+        self.__probe.run(self.__new_reader().request_page)
+
+    def __new_reader(self) -> Reader:
+        size, state = getattr(self.settings, "page_size", None), self.__state
+        limit = size if isinstance(size, int) and size > 0 else PageRequest.limit
+        replay, fetch_once = Replay(), self.__probe.wrap(self.__fetch)
+        fetch = replay.wrap(fetch_once)
+        if self.newest_first:
+            items = Level(NewestFirst(self.context, limit, fetch), Feed.from_state(state))
+        else:
+            items = Level(OldestFirst(self.context, limit, fetch, lambda: self.unique_cursors), Mark.from_state(state))
+        lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
+        if lookback > timedelta(0):
+            items = Level(Lookback(items.listing, fetch_once, lookback), Tracked.from_state(items.position, state))
+        children = Level(Children(self.context, limit, replay.wrap(self.__probe.wrap(self.fetch_children)), fetch), Pending.from_state(state))
+        return Reader(self.context, lambda: self.poll_interval, items, children, replay, self.__probe)
 
     def __fetch(self, request: PageRequest) -> Page | Iterable[Record]:
         if isinstance(self.page_request, PageRequest):  # a subclass may use the name for something else

@@ -24,7 +24,7 @@ from .context import Context
 from .errors import ConfigError, ConnectorError, FatalError, stop_at_record_error
 from .records import Record
 from .results import SourceWriter
-from .retries import RetryPolicy, check_connectivity
+from .retries import check_with_setting
 
 _FIRST_FETCH_COUNT = 16
 _DRAINING = 0  # the `wait_until` of the polls before a clean stop
@@ -39,11 +39,11 @@ class QueueSource(Source[S]):
     """Keeps fetched messages until the log has them, and only then acknowledges them, on the connection that fetched them.
 
     If a hook raises, it disconnects, emits the messages that it still holds, reports the error and connects again.
-    The connectivity check uses the setting `connect` if that is a RetryPolicy.
     """
 
     drains: ClassVar[bool] = False  # True: the broker cannot repeat a message, so one more fetch precedes a pause or a clean stop
     job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
+    _calls = (*Source._calls, "disconnect", "acknowledge")
 
     def __init__(self, settings: S, context: Context) -> None:
         super().__init__(settings, context)
@@ -110,6 +110,9 @@ class QueueSource(Source[S]):
     def close(self) -> None:
         self.__disconnect()
 
+    def _check_connection(self) -> None:
+        """`open` has done that."""
+
     def __refill(self, writer: SourceWriter) -> None:
         if self.drains and writer.wait_until == _DRAINING:
             if self.__is_connected and not self.__has_drained:
@@ -142,8 +145,7 @@ class QueueSource(Source[S]):
             self.__disconnect()
 
     def __connect(self) -> None:
-        policy = getattr(self.settings, "connect", None)
-        check_connectivity(self.context, policy if isinstance(policy, RetryPolicy) else RetryPolicy.parse({}), self.__connect_once)
+        check_with_setting(self.context, self.settings, self.__connect_once)
 
     def __connect_once(self) -> None:
         self.__is_connected = True  # a failed attempt may leave a socket open

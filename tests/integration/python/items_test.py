@@ -60,7 +60,9 @@ class Items(unittest.TestCase):
                 self.assertIn("problem=", caught.exception.hint)
 
     def test_a_refused_request_does_not_stop_the_source(self):
-        with SourceDriver(raising(sluice.PagedSource, sluice.RecordError("http.status", "400", http_status=400)), {}) as driver:
+        source = raising(sluice.PagedSource, sluice.RecordError("http.status", "400", http_status=400))
+        self.assertRaises(sluice.ConnectorError, SourceDriver, source, {})
+        with SourceDriver(source, {}, b'{"cursor":1}') as driver:
             self.assertRaises(sluice.RecordError, driver.poll)
 
     def test_another_kind_of_source_cannot_emit_a_skipped_record(self):

@@ -55,7 +55,7 @@ def token_sources(pages):
 
 class Tokens(unittest.TestCase):
     def test_the_last_page_is_delivered_once_and_may_grow(self):
-        pages = {}
+        pages = {None: ("a", "A")}
         for driver, end in zip(token_sources(pages), (None, "")):
             pages |= {None: ("a", "A"), "A": ("bbc", end)}
             for _ in range(6):

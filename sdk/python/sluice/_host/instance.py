@@ -11,6 +11,7 @@ from ..errors import FatalError, SluiceError
 from ..exact_json import from_json
 from ..records import Assignment, Batch
 from ..results import WriteResult
+from ..retries import own_checks
 
 C = TypeVar("C", bound=Connector[Any])
 
@@ -27,10 +28,13 @@ def open_connector(connector_class: type[C], config: Mapping[str, Any], context:
     context.conditions.clear()
     connector = connector_class(connector_class.settings_class().parse(config), context)
     try:
-        if isinstance(connector, Source):
-            connector.open(read_state(state))
-        elif isinstance(connector, Sink):
-            connector.open()
+        with own_checks() as checks:
+            if isinstance(connector, Source):
+                connector.open(read_state(state))
+            elif isinstance(connector, Sink):
+                connector.open()
+        if not checks:
+            connector._check_connection()
     except BaseException:
         with contextlib.suppress(Exception):
             connector.close()

@@ -10,8 +10,11 @@ from pathlib import Path
 from typing import Any
 
 from .. import __version__
+from .._hooks import calls_itself, is_hook
+from ..chunking import ChunkedSink
 from ..codes import Code, CodeKind
 from ..connector import Connector, Sink, Source
+from ..paging import PagedSource
 from ..queues import QueueSource
 from .imports import PluginFinder
 
@@ -37,6 +40,15 @@ def _job_declaration(connector: ConnectorClass) -> str:
     if issubclass(connector, QueueSource) and not connector.drains and not re.search(r"^\s*acknowledges\s*=", text, re.MULTILINE):
         return f"acknowledges = true\n{text}"
     return text
+
+
+def _refuse_unreachable_methods(connector: ConnectorClass) -> None:
+    """Without these methods, the job would look healthy although its records are not stored or not acknowledged."""
+    name = connector.__name__
+    if issubclass(connector, ChunkedSink) and inspect.isfunction(connector.flush) and not is_hook(connector, "flush") and not calls_itself(connector, "flush"):
+        raise BadPlugin(f"{name}.flush would never run, because it needs arguments; declare it as flush(self)")
+    if issubclass(connector, PagedSource) and inspect.isfunction(getattr(connector, "acknowledge", None)) and not calls_itself(connector, "acknowledge"):
+        raise BadPlugin(f"{name}.acknowledge would never run, because a PagedSource stores a cursor instead; derive from sluice.QueueSource, or delete the method")
 
 
 def _describe_codes(codes: object) -> list[dict[str, str]]:
@@ -88,6 +100,7 @@ class Plugin:
         for connector, each in zip(self.connectors, ids):
             if inspect.isabstract(connector):
                 raise BadPlugin(f"{connector.__name__} does not implement {', '.join(sorted(connector.__abstractmethods__))}")
+            _refuse_unreachable_methods(connector)
             if not _ID.fullmatch(each) or ids.count(each) > 1:
                 raise BadPlugin(f"the connector id '{each}' is repeated or is not [a-z][a-z0-9_]*")
 

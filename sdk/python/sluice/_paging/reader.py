@@ -11,6 +11,7 @@ from ..errors import classify, stop_at_record_error
 from ..results import SourceWriter
 from .children import Pending
 from .listing import Listing, Loaded, is_throttled
+from .probe import Probe
 from .replay import Replay
 
 _POLL_SECONDS = 0.05  # a poll fetches further pages until it is this old
@@ -39,8 +40,8 @@ class Level(NamedTuple):
 
 
 class Reader:
-    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Level, children: Level, replay: Replay) -> None:
-        self._context, self._poll_interval, self._replay = context, poll_interval, replay
+    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Level, children: Level, replay: Replay, probe: Probe) -> None:
+        self._context, self._poll_interval, self._replay, self._probe = context, poll_interval, replay, probe
         self._items, self._children = items, children
         self._in_flight: dict[int, tuple[Level, Level]] = {}  # the progress before each batch that has no result yet
         self._failure: Exception | None = None
@@ -66,6 +67,10 @@ class Reader:
         if not writer.records and not is_idle:
             self._context.wake()  # empty pages that advance the position are not the end
         self._context.set_finished(is_idle and not self._children.position.listings)
+
+    def request_page(self) -> None:
+        """Requests the next page without emitting it. The reader must not be used afterwards."""
+        self._level.listing.load(self._level.position)
 
     def on_result(self, batch_id: int, stored: bool) -> None:
         before = self._in_flight.pop(batch_id, None)
@@ -106,7 +111,8 @@ class Reader:
                 raise
             return False
         self._replay.end_attempt(was_throttled=False)
-        self._level = Level(listing, page.start, page, due=time.monotonic() + self._poll_interval().total_seconds() if page.is_idle else 0.0)
+        is_stale = self._probe.take_replayed() and not page.records
+        self._level = Level(listing, page.start, page, due=time.monotonic() + self._poll_interval().total_seconds() if page.is_idle and not is_stale else 0.0)
         return True
 
     def _emit(self, writer: SourceWriter) -> bool:

@@ -1,12 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """Lets a page that takes several requests load under a request limit that allows only one per poll."""
-import dataclasses
 from collections.abc import Callable
 from typing import Any
 
 from ..errors import classify
-from ..pages import Page
 from .listing import is_throttled
+from .probe import read_fully
 
 
 class Replay:
@@ -29,11 +28,7 @@ class Replay:
         if self._next == len(self._responses) or self._responses[self._next][0] != request:
             del self._responses[self._next:]
             try:
-                result = fetch(request)
-                if isinstance(result, Page):
-                    result = dataclasses.replace(result, records=list(result.records))
-                elif result is not None:
-                    result = list(result)
+                result = read_fully(fetch(request))
             except Exception as error:
                 if is_throttled(classify(error, "fetch")):
                     raise

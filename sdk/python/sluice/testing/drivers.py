@@ -5,6 +5,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, Self
 
+from .._bug_search import SearchStep
 from .._host import instance
 from ..connector import Sink, Source
 from ..context import Context
@@ -148,13 +149,17 @@ class SinkDriver:
             self.log.append(SinkRecord(len(self.log), each.key, each.payload, each.headers, each.format, time.time_ns() // 1000, each.event_time_us))
         while self._next < len(self.log):
             batch = Batch(self.partition, self._epoch, self.log[self._next:self._next + 1000])
-            result = WriteResult(batch, self._durable)
+            result, must_restart = WriteResult(batch, self._durable), False
             try:
                 with _as_daemon("write"):
                     instance.write(self.sink, batch, result)
+            except SearchStep:
+                must_restart = True
             finally:
                 self._next = result.accepted_next
                 self.committed = self._durable = max([result.durable_next, *(offset for _, offset in result.durable_elsewhere)])
+            if must_restart:
+                self.restart()
             for index, error in result.failures:
                 if error.outcome_class != "permanent":
                     self._next = min(self._next, batch.records[index].offset)
