@@ -55,7 +55,7 @@ class _Pacer:
         elif now < self._held_until:
             return
         # A status such as 404 describes one resource, so it must not be reported for the next request.
-        self._failure = status_error(status, response.body, None) if status in (401, 403, 429) or status >= 500 else None
+        self._failure = status_error(status, response.body, response.retry_after) if status in (401, 403, 429) or status >= 500 else None
 
     def record_failure(self, error: ConnectorError) -> None:
         self._failure = with_retry_after(error, 0)

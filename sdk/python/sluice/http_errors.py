@@ -68,6 +68,8 @@ def parse_retry_after(header: str | None) -> float | None:
 
 def status_error(status: int, body: bytes, retry_after: float | None, kind: type[SluiceError] = ConnectorError) -> SluiceError:
     hint = "redirects are not followed: configure the URL that the server redirects to" if status // 100 == 3 else _HINTS.get(status, "")
+    if status == 403 and retry_after:
+        hint = "the server limits the rate of requests: if this lasts, send fewer, for example with max_requests_per_second"
     excerpt = body_excerpt(body)
     return kind("http.status", f"the server answered {status}" + (f": {excerpt}" if excerpt else ""), http_status=status, retry_after=retry_after,
                 hint="" if is_record_status(status) and kind is ConnectorError else hint)

@@ -294,6 +294,13 @@ class OtherClients(WithApi):
         self.always(400, {"error": "invalid_client"})
         self.assertRaises(sluice.ConnectorError, SinkDriver(LoggingIn, {}).write, [sluice.Record("a")])
 
+    def test_a_403_with_retry_after_is_no_wrong_login(self):
+        for headers, advice in ({}, "credentials"), ({"Retry-After": "60"}, "max_requests_per_second"):
+            self.script = lambda *_, headers=headers: (403, b"no", headers)
+            api = sluice.HttpApi(sluice.HttpApiSettings.parse({"url": self.url}), TestContext())
+            for request in api.get_json, api.get_json, lambda: with_urllib(self.url):
+                self.assertIn(advice, self.error_of(request).hint)
+
     def test_a_sink_dead_letters_only_a_rejected_record(self):
         for send in (with_urllib, with_httpx, with_requests):
             class Posting(sluice.ChunkedSink):
