@@ -58,6 +58,7 @@ class Install(unittest.TestCase):
 
     def test_a_post_runs_the_working_copy_of_an_installed_project_with_its_dependency(self):
         self.sluice("new", "source", "shop", "--lang", "python")
+        write_wheel(self.home, "httpx", "0.28")
         self.sluice("plugin", "install", "shop")
         write_wheel(self.home, "driver", "7")
         edit(self.home / "shop/pyproject.toml", "dependencies = []", 'dependencies = ["driver"]')

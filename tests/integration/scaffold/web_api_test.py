@@ -55,7 +55,9 @@ class WithApis(unittest.TestCase):
                 prepare(self.apis[key], case)
                 files[key] = (f'key = "{key}"\ntype = "{self.kind}"\nplugin = "{PLUGINS[implementation, self.kind]}"\n'
                               f'streams = [{{ stream = "s", topic = "{key}" }}]\nplugin_config = {toml(self.settings(self.apis[key].url)[implementation])}\n')
-        self.daemon = self.enterContext(Daemon(BUILD, files)).start()
+        self.daemon = self.enterContext(Daemon(BUILD, files))
+        self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + 'python = "/usr/bin/python3"\n')  # it has Debian's httpx
+        self.daemon.start()
 
     def why(self, key):
         return self.daemon.get(f"connectors/{key}/why")

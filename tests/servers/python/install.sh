@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs pytest from PyPI into the user's cache, and keeps its wheels for tests that make a new environment. Safe to run again.
+# Installs pytest and httpx from PyPI into the user's cache, and keeps their wheels for tests that make a new environment. Safe to run again.
 set -euo pipefail
 
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/python # also named in tests/support/python_wheels.py

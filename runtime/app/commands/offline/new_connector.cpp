@@ -47,7 +47,7 @@ std::vector<std::string> cpp_project_commands(const Console& console, const fs::
 std::vector<std::string> python_project_commands(const fs::path& folder, const fs::path& prefix) {
   const fs::path environment = folder / ".venv";
   return {fmt::format("python3 -m venv {}", quoted(environment.string())),
-          fmt::format("{} install {} pytest", quoted((environment / "bin" / "pip").string()),
+          fmt::format("{} install {} pytest httpx", quoted((environment / "bin" / "pip").string()),
                       quoted((prefix / "share" / "sluice" / "python").string())),
           fmt::format("{} {}", quoted((environment / "bin" / "pytest").string()), quoted(folder.string()))};
 }

@@ -40,6 +40,19 @@ def test_a_refusal_of_the_connector_loses_no_record(api, config, status):
     assert (list(api.events.values()), driver.dead_letters) == ([1], [])
 
 
+def test_the_connectivity_check_retries(api, config):
+    api.failures = [503, 503]
+    with SinkDriver(SinkTemplate, config) as driver:
+        assert len(driver.context.sleeps) == 2
+
+
+def test_the_connectivity_check_gives_up(api, config):
+    api.outage = 503
+    with pytest.raises(sluice.ConnectorError, match="503"):
+        SinkDriver(SinkTemplate, config | {"connect": {"max_attempts": 4}})
+    assert len(api.history) == 4
+
+
 def test_a_wrong_token_fails_the_start(config):
     with pytest.raises(sluice.ConnectorError, match="401"):
         SinkDriver(SinkTemplate, config | {"token": "wrong"})

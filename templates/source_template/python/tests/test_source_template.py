@@ -41,8 +41,8 @@ def test_the_cursor_passes_drafts_and_an_invalid_item(api, config):
 
 
 def test_an_outage_loses_no_item(api, config):
-    api.add(name="tea")
     with SourceDriver(SourceTemplate, config) as driver:
+        api.add(name="tea")
         api.failures = [503]
         with pytest.raises(sluice.ConnectorError):
             driver.poll()
@@ -53,6 +53,13 @@ def test_the_connectivity_check_retries(api, config):
     api.failures = [503, 503]
     with SourceDriver(SourceTemplate, config) as driver:
         assert len(driver.context.sleeps) == 2
+
+
+def test_the_connectivity_check_gives_up(api, config):
+    api.outage = 503
+    with pytest.raises(sluice.ConnectorError, match="503"):
+        SourceDriver(SourceTemplate, config | {"connect": {"max_attempts": 4}})
+    assert len(api.history) == 4
 
 
 def test_a_wrong_token_fails_the_start(config):
