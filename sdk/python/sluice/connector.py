@@ -46,13 +46,13 @@ class Connector(abc.ABC, Generic[S]):
     bulk: ClassVar[bool] = False
     detached_actions: ClassVar[Sequence[Action]] = ()
     job_declaration: ClassVar[str] = ""  # TOML that tells `sluice init` what the connector produces or accepts
-    _calls: ClassVar[Sequence[str]] = ("open", "close", "connect", "fetch", "fetch_children", "poll", "on_result", "pause", "resume", "assign", "revoke",
-                                       "write", "write_blocks", "push", "flush")
+    _sluice_calls: ClassVar[Sequence[str]] = ("open", "close", "connect", "fetch", "fetch_children", "poll", "on_result", "pause", "resume", "assign",
+                                              "revoke", "write", "write_blocks", "push", "flush")
 
     def __init_subclass__(cls) -> None:
         """Refuses a method whose call would return at once without running, because its records would count as delivered."""
         super().__init_subclass__()
-        for name in cls._calls:
+        for name in cls._sluice_calls:
             method = getattr(cls, name, None)
             if inspect.iscoroutinefunction(method) or inspect.isasyncgenfunction(method) or (not name.startswith("fetch") and inspect.isgeneratorfunction(method)):
                 raise TypeError(f"{cls.__name__}.{name} must be an ordinary function, without async or yield; use asyncio.run inside it")
@@ -77,7 +77,7 @@ class Connector(abc.ABC, Generic[S]):
         if type(self).close is Connector.close and is_hook(type(self), "disconnect") and not calls_itself(type(self), "disconnect"):
             getattr(self, "disconnect")()  # noqa: B009
 
-    def _check_connection(self) -> None:
+    def _sluice_check(self) -> None:
         """Follows an `open` that made no connectivity check. The base classes declare no `connect`, because it would hide a mixin's."""
         if not is_hook(type(self), "connect"):
             return

@@ -82,12 +82,13 @@ class PagedSource(Source[S]):
     def on_result(self, batch_id: int, stored: bool) -> None:
         self.__reader.on_result(batch_id, stored)
 
-    def _check_connection(self) -> None:
+    def _sluice_check(self) -> None:
         if type(self).open is not PagedSource.open:
             check_with_setting(self.context, self.settings, self.__request_first_page)
 
     def __request_first_page(self) -> None:
-        self.__probe.run(self.__new_reader().request_page)
+        if type(self).poll is PagedSource.poll:  # an override may prepare each `fetch`
+            self.__probe.run(self.__new_reader().request_page)
 
     def __new_reader(self) -> Reader:
         size, state = getattr(self.settings, "page_size", None), self.__state

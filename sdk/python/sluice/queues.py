@@ -43,7 +43,7 @@ class QueueSource(Source[S]):
 
     drains: ClassVar[bool] = False  # True: the broker cannot repeat a message, so one more fetch precedes a pause or a clean stop
     job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
-    _calls = (*Source._calls, "disconnect", "acknowledge")
+    _sluice_calls = (*Source._sluice_calls, "disconnect", "acknowledge")
 
     def __init__(self, settings: S, context: Context) -> None:
         super().__init__(settings, context)
@@ -110,7 +110,7 @@ class QueueSource(Source[S]):
     def close(self) -> None:
         self.__disconnect()
 
-    def _check_connection(self) -> None:
+    def _sluice_check(self) -> None:
         """`open` has done that."""
 
     def __refill(self, writer: SourceWriter) -> None:

@@ -125,6 +125,13 @@ class Connect(unittest.TestCase):
 
         self.assertEqual(values(start(Paged, open=open_source, fetch=lambda self, cursor: self.rows).drain()), ["1"])
 
+    def test_a_source_may_prepare_fetch_in_poll(self):
+        def poll(self, writer):
+            self.rows = at(1)
+            Paged.poll(self, writer)
+
+        self.assertEqual(values(start(Paged, poll=poll, fetch=lambda self, cursor: self.rows).drain()), ["1"])
+
     def test_the_page_of_the_check_is_emitted_once_and_not_requested_again(self):
         pages = iter([sluice.Page(at(1, 2), next_token="A"), sluice.Page(at(3))])
         driver = start(Paged, fetch=lambda *_: next(pages, []), unique_cursors=True)

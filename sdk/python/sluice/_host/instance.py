@@ -34,7 +34,7 @@ def open_connector(connector_class: type[C], config: Mapping[str, Any], context:
             elif isinstance(connector, Sink):
                 connector.open()
         if not checks:
-            connector._check_connection()
+            connector._sluice_check()
     except BaseException:
         with contextlib.suppress(Exception):
             connector.close()
