@@ -15,7 +15,7 @@ class Decision(enum.Enum):
 
 
 @functools.cache
-def _sluice_calls() -> ctypes.CDLL:
+def _calls() -> ctypes.CDLL:
     library, handle, text = load_library(), ctypes.c_void_p, ctypes.c_char_p
     event = (handle, text, text, ctypes.c_uint32, ctypes.c_uint64)
     library.sluice_upsert_open.argtypes, library.sluice_upsert_open.restype = (text,), handle
@@ -29,24 +29,24 @@ def _sluice_calls() -> ctypes.CDLL:
 
 def xxh3(key: bytes) -> int:
     """The hash by which a topic's default partitioner places a record's key."""
-    return int(_sluice_calls().sluice_upsert_xxh3(key, len(key)))
+    return int(_calls().sluice_upsert_xxh3(key, len(key)))
 
 
 class UpsertOrder:
     """Serves one table. Keys are compared by their repr(), and `log` identifies the cluster and the topic's incarnation."""
 
     def __init__(self, stored: str = "") -> None:
-        self._order = _sluice_calls().sluice_upsert_open(stored.encode(errors="replace"))
-        weakref.finalize(self, _sluice_calls().sluice_upsert_close, self._order)
+        self._order = _calls().sluice_upsert_open(stored.encode(errors="replace"))
+        weakref.finalize(self, _calls().sluice_upsert_close, self._order)
 
     def admit(self, key: object, log: str, partition: int, offset: int, *, is_retried: bool) -> Decision:
         """Call it when the record can no longer be rejected. A retried dead letter passes its original's log, partition and offset."""
-        return Decision(_sluice_calls().sluice_upsert_admit(self._order, ascii(key).encode(), log.encode(), partition, offset, is_retried))
+        return Decision(_calls().sluice_upsert_admit(self._order, ascii(key).encode(), log.encode(), partition, offset, is_retried))
 
     def reject(self, key: object, log: str, partition: int, offset: int) -> None:
         """Call it for a record that becomes a dead letter, unless it is a retried one."""
-        _sluice_calls().sluice_upsert_reject(self._order, ascii(key).encode(), log.encode(), partition, offset)
+        _calls().sluice_upsert_reject(self._order, ascii(key).encode(), log.encode(), partition, offset)
 
     def encode(self) -> str:
         """Store it before or with the admitted rows."""
-        return str(_sluice_calls().sluice_upsert_encode(self._order), "ascii")
+        return str(_calls().sluice_upsert_encode(self._order), "ascii")
