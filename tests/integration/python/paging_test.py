@@ -495,11 +495,18 @@ class RandomRun:
                 self.driver.state = writer.state or self.driver.state
         del self.in_flight[:count]
 
+    def restart(self):
+        """The daemon opens the source again if its connectivity check gives up."""
+        for _ in range(50):
+            with contextlib.suppress(sluice.ConnectorError):
+                return self.driver.restart()
+        return self.driver.restart()
+
     def step(self, expires):
         choice = self.rng.random()
         if choice < 0.06:
             self.in_flight.clear()
-            self.driver.restart()
+            self.restart()
         elif choice < 0.12:
             self.settle(4, stored=False)
         elif choice < 0.14 and expires:
