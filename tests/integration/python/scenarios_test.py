@@ -17,7 +17,7 @@ from tests.support.command_line import SOURCE, main
 class Run:
     def __init__(self, test, variant):
         lookback = timedelta(hours=variant["lookback_hours"]) if "lookback_hours" in variant else None
-        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size"}}, lookback=lookback)
+        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size", "ties", "times", "query"}}, lookback=lookback)
         self.test, self.driver, self.checked = test, self.api.driver(), 0
         self.insert, self.begin, self.commit, self.drain = self.api.insert, self.api.begin, self.api.commit, self.driver.drain
 
@@ -62,6 +62,12 @@ class Run:
 
     def read_with_restarts(self, total, batch):
         self.read(total, batch, self.driver.restart)
+
+    def restart_after_each_batch(self, total, batch):
+        """The source may need several polls to pass the items that it has emitted."""
+        while len(self.driver.records) < total:
+            self.read(len(self.driver.records) + 1, batch)
+            self.driver.restart()
 
     def expect_new(self, payloads):
         """The records since the last such step. A child's topic is its kind."""
