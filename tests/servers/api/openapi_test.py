@@ -70,6 +70,7 @@ SCRIPT = [
     ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
     ("seekConnector", {}, {"to": "earliest"}),
     *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "flushConnector", "restartConnector")),
+    ("unblockConnector", {"key": "blocked"}, {}),
     ("purgeConnector", {"key": "retired"}, {}),
 ]
 
@@ -130,7 +131,9 @@ class OpenApi(ClusterTest):
         node.deploy("retired", connector("retired", "null_sink", "s/t"))
         node.deploy("mirror", ledger("mirror", "source"))
         node.deploy("again", connector("again", "random_source", "s/again", config="count = 1"))
+        node.deploy("blocked", connector("blocked", "null_sink", "s/t", top='input_format = "json"\nfailure.record = "stop"'))
         self.start_daemon()
+        eventually(lambda: node.get("connectors/blocked")["state"] == "error", "a blocked sink")
         eventually(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
         (node.root / "connectors.d/retired.toml").unlink()
         others = {operation["operationId"] for operation in operations(node.get("openapi.json")).values()} - {row[0] for row in SCRIPT}
