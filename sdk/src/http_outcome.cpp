@@ -72,7 +72,8 @@ Outcome outcome_of_answer(const HttpResult& result, Verdict verdict) {
   outcome.code = "http.status";
   outcome.text = "the server answered " + std::to_string(result.status);
   if (const std::string excerpt = detail::body_excerpt(result.body, kBodyInTextBytes); !excerpt.empty()) outcome.text += ": " + excerpt;
-  outcome.hint = hint_of(result.status);
+  const bool is_rate_limit = result.status == 403 && result.retry_after.count() > 0;
+  outcome.hint = is_rate_limit ? "the server limits the rate of requests: if this lasts, send fewer" : hint_of(result.status);
   outcome.http_status = result.status;
   outcome.retry_after = result.retry_after;
   return outcome;

@@ -121,6 +121,12 @@ TEST_F(HttpApiTest, NoWorkerSendsBeforeRetryAfter) {
   EXPECT_EQ(request(api).code, "");
 }
 
+TEST_F(HttpApiTest, A403WithRetryAfterIsARateLimit) {
+  host_.use_manual_clock();
+  script([](const testing::HttpSeen&) { return testing::HttpReply{.status = 403, .headers = {{"Retry-After", "900"}}}; });
+  EXPECT_EQ(request(settings()).hint, "the server limits the rate of requests: if this lasts, send fewer");
+}
+
 TEST_F(HttpApiTest, TheLimitSpacesTheRequestsOfAllWorkers) {
   host_.use_manual_clock();
   HttpPacer first(server_.url(), 4, context_);
