@@ -21,13 +21,16 @@ namespace {
 
 using Variant = std::map<std::string, std::string>;
 
+// Ignores `times`: a C++ cursor holds a number, so the spelling of a time cannot reach it.
 Api api_of_variant(Variant variant) {
-  variant.insert({{"cursor", "number"}, {"paging", "token"}, {"newest_first", "true"}, {"size", "3"}});
+  variant.insert({{"cursor", "number"}, {"paging", "token"}, {"newest_first", "true"}, {"size", "3"}, {"ties", "ascending"}});
   const auto index = [&](const char* name, const Texts& values) { return std::ranges::find(values, variant[name]) - values.begin(); };
   Api api{.cursor = static_cast<CursorKind>(index("cursor", {"number", "time", "opaque", "none"})),
           .paging = static_cast<Paging>(index("paging", {"token", "cursor", "numbered"})),
           .newest_first = variant["newest_first"] == "true",
-          .size = std::stoi(variant["size"])};
+          .size = std::stoi(variant["size"]),
+          .ties = static_cast<TieOrder>(index("ties", {"ascending", "descending", "scattered"})),
+          .is_inclusive = variant["query"] == "inclusive"};
   if (variant.contains("lookback_hours")) api.lookback = std::chrono::hours(std::stoi(variant["lookback_hours"]));
   return api;
 }
@@ -38,24 +41,26 @@ class ScenarioRun {
 
   void step(const Texts& words) {
     const auto number = [&](std::size_t i) { return i < words.size() ? std::stoi(words[i]) : 0; };
-    const std::map<std::string, std::function<void()>> steps{{"insert", [&] { api_.insert(number(1), number(2)); }},
-                                                             {"insert_ties", [&] { api_.insert(number(1), 0, 0); }},
-                                                             {"insert_rejected", [&] { insert_marked(number(1), &Row::is_rejected); }},
-                                                             {"insert_unwanted", [&] { insert_marked(number(1), &Row::is_unwanted); }},
-                                                             {"begin", [&] { api_.begin(number(1)); }},
-                                                             {"commit", [&] { api_.commit(); }},
-                                                             {"delete", [&] { api_.rows.erase(number(1)); }},
-                                                             {"delete_emitted", [&] { delete_emitted(number(1)); }},
-                                                             {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
-                                                             {"outage", [&] { outage(number(1), number(2)); }},
-                                                             {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
-                                                             {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
-                                                             {"drain", [&] { reading_.drain(); }},
-                                                             {"expect_new", [&] { expect_new(words[1]); }},
-                                                             {"expect_all", [&] { expect_all(/*once=*/false); }},
-                                                             {"expect_all_once", [&] { expect_all(/*once=*/true); }},
-                                                             {"expect_idle", [&] { expect_idle(); }},
-                                                             {"expect_dead_letters", [&] { EXPECT_EQ(reading_.dead_letters, number(1)); }}};
+    const std::map<std::string, std::function<void()>> steps{
+        {"insert", [&] { api_.insert(number(1), number(2)); }},
+        {"insert_ties", [&] { api_.insert(number(1), 0, 0); }},
+        {"insert_rejected", [&] { insert_marked(number(1), &Row::is_rejected); }},
+        {"insert_unwanted", [&] { insert_marked(number(1), &Row::is_unwanted); }},
+        {"begin", [&] { api_.begin(number(1)); }},
+        {"commit", [&] { api_.commit(); }},
+        {"delete", [&] { api_.rows.erase(number(1)); }},
+        {"delete_emitted", [&] { delete_emitted(number(1)); }},
+        {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
+        {"outage", [&] { outage(number(1), number(2)); }},
+        {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
+        {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
+        {"restart_after_each_batch", [&] { restart_after_each_batch(number(1), number(2)); }},
+        {"drain", [&] { reading_.drain(); }},
+        {"expect_new", [&] { expect_new(words[1]); }},
+        {"expect_all", [&] { expect_all(/*once=*/false); }},
+        {"expect_all_once", [&] { expect_all(/*once=*/true); }},
+        {"expect_idle", [&] { expect_idle(); }},
+        {"expect_dead_letters", [&] { EXPECT_EQ(reading_.dead_letters, number(1)); }}};
     steps.at(words[0])();
     EXPECT_EQ(reading_.conditions(), Texts{});
     EXPECT_TRUE(has_outage_ || reading_.errors.empty());
@@ -86,6 +91,12 @@ class ScenarioRun {
       ASSERT_LT(polls, 200);
       reading_.poll(static_cast<std::uint32_t>(batch));
       if (restarts) reading_.restart();
+    }
+  }
+  void restart_after_each_batch(int total, int batch) {
+    while (std::ssize(reading_.log) < total && !::testing::Test::HasFatalFailure()) {
+      read(static_cast<int>(reading_.log.size()) + 1, batch, /*restarts=*/false);
+      reading_.restart();
     }
   }
   void expect_new(const std::string& expected) {
