@@ -81,6 +81,8 @@ class SinkCases:
         self.job(**self.wrong_login)
         self.assertRegex(self.daemon.cli("doctor", code=1), f"{SINK} +FAILED.*{self.refusal}")
 
+
+class AppendingSinkCases(SinkCases):
     def test_check_refuses_change_events(self):
         for plugin, url in ("postgres_cdc_source", "postgres://localhost/shop"), ("mongodb_source", "mongodb://localhost"):
             self.job(job_section("source", plugin, url=url, transforms=[{"type": "add_fields", "fields": {"a": 1}}]))

@@ -41,7 +41,8 @@ GROUPS = {
                *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
     "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null), (of.Csv, to.Loki)],
     "delta": [(of.Csv, to.Delta)],
-    "meilisearch": [(of.Csv, to.Meilisearch), (of.PostgresPolling, to.Meilisearch), (of.HttpWithOwnKey, to.Meilisearch)],
+    "meilisearch": [(of.Csv, to.Meilisearch), (of.PostgresPolling, to.Meilisearch), (of.HttpWithOwnKey, to.Meilisearch),
+                    (of.PostgresChanges, to.Meilisearch)],
 }
 
 

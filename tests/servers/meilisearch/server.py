@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """A throw-away Meilisearch, read with its makers' client."""
 import json
+import urllib.request
 
 from tests.support.catalogue import PASSWORD, run
 from tests.support.catalogue_http import installed, request
 from tests.support.server import Server
+from tests.support.waiting import wait_for
 
 
 class Meilisearch(Server):
@@ -26,3 +28,14 @@ class Meilisearch(Server):
 
     def documents(self, index):
         return self.ask(f"client.http.get('indexes/{index}/documents?limit=100000')['results']")
+
+    def call(self, method, path, body=None, **json_options):
+        """Unlike the client, it starts no process."""
+        data, headers = None if body is None else json.dumps(body).encode(), {"Authorization": f"Bearer {PASSWORD}", "Content-Type": "application/json"}
+        with urllib.request.urlopen(urllib.request.Request(f"{self.url}/{path}", data, headers, method=method), timeout=120) as response:
+            return json.load(response, **json_options)
+
+    def run_task(self, method, path, body=None):
+        task = f"tasks/{self.call(method, path, body)['taskUid']}"
+        wait_for(lambda: self.call("GET", task)["finishedAt"], task)
+        assert self.call("GET", task)["status"] == "succeeded", self.call("GET", task)

@@ -106,6 +106,27 @@ class Sink(SinkCases, unittest.TestCase):
         self.job(url=server.url)
         self.assertEqual((self.dead_letters([{"n": 1}]), polls, len(uploads)), ([], [], 2))
 
+    def test_only_an_invalid_request_makes_a_dead_letter(self):
+        refusals = [(422, "no_space_left_on_device", "system"), (422, "too_many_open_files", "system"), (400, None, None),
+                    (500, "database_size_limit_reached", "internal")]
+
+        class Full(QuietHandler):
+            def do_GET(self):
+                self.reply(200, '{"status": "succeeded"}')
+
+            def do_POST(self):
+                is_invalid = b"invalid" in self.read_body()
+                if not refusals and not is_invalid:
+                    return self.reply(202, '{"taskUid": 1}')
+                status, code, kind = refusals.pop(0) if refusals else (400, "malformed_payload", "invalid_request")
+                return self.reply(status, json.dumps({"code": code, "type": kind}) if kind else "Bad Request")
+
+        server = QuietServer(Full)
+        self.addCleanup(server.stop)
+        self.job(url=server.url, restart={"max_delay": "1s"})
+        [letter] = self.dead_letters([{"n": 1}, {"n": "invalid"}, {"n": 3}])
+        self.assertIn("malformed_payload", letter)
+
     def test_an_isolated_sink_waits_for_a_task_longer_than_its_call_timeout(self):
         statuses, uploads = ["processing"] * 10 + ["succeeded"], []
 

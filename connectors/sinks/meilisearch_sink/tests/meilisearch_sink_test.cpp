@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Runs src/meilisearch_sink.cpp against a stand-in for its API, behind a proxy that breaks connections.
+// Runs the sink against a stand-in for its API, behind a proxy that breaks connections.
 #include <gtest/gtest.h>
 
 #include <algorithm>
