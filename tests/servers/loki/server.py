@@ -14,10 +14,11 @@ from tests.support.quiet_server import QuietHandler
 from tests.support.server import Server
 
 HOUR = 3600 * 10**9
+LINE_LIMITS = {"strict": 8 << 10, "lenient": 1 << 20}  # of a tenant whose name ends in -strict or -lenient
 
 
 class Push(QuietHandler):
-    """Like Loki, it stores the valid entries of a rejected request, and only one of several equal entries."""
+    """Like Loki, it stores the valid entries of a rejected request, and shows only one of several equal entries."""
 
     lock = threading.Lock()
 
@@ -40,13 +41,16 @@ def store(database, tenant, labels, at, line):
     [(newest,)] = database.execute("SELECT max(at) FROM entries WHERE tenant = ? AND stream = ?", (tenant, stream))
     if not 0 < len(labels) <= 15 or not all(re.fullmatch(r"[a-zA-Z_]\w*", name) for name in labels):
         return "error parsing labels"
-    if len(line.encode()) > 256 << 10:
-        return "Max entry size '262144' bytes exceeded"
+    if any(len(value) > 2048 for value in labels.values()):
+        return "label value too long"
+    if len(line.encode()) > (limit := LINE_LIMITS.get(tenant.rpartition("-")[2], 256 << 10)):
+        return f"Max entry size '{limit}' bytes exceeded"
     if not -int(sys.argv[2]) * HOUR < at - time.time_ns() < HOUR // 6:
         return "timestamp too old or too new"
     if at < (newest or 0) - HOUR:
         return "entry too far behind"
     database.execute("INSERT OR IGNORE INTO entries VALUES (?, ?, ?, ?)", (tenant, stream, at, line))
+    database.execute("INSERT INTO arrivals VALUES (?, ?)", (tenant, line))
     return None
 
 
@@ -59,6 +63,7 @@ class Loki(Server):
 
     def prepare(self):
         self.sql("CREATE TABLE entries (tenant, stream, at, line, PRIMARY KEY (tenant, stream, at, line))")
+        self.sql("CREATE TABLE arrivals (tenant, line)")
 
     def command(self):
         return ["env", f"PYTHONPATH={Path(__file__).resolve().parents[3]}", sys.executable, "-m", __name__, self.port, self.max_age_hours]
@@ -66,6 +71,10 @@ class Loki(Server):
     def entries(self, tenant):
         """The labels and the line of each entry, by time."""
         return [(json.loads(stream), line) for stream, line in self.sql("SELECT stream, line FROM entries WHERE tenant = ? ORDER BY at", (tenant,))]
+
+    def arrivals(self, tenant):
+        """The lines with their repeats, as a query shows them if Loki has sharded their stream."""
+        return [line for line, in self.sql("SELECT line FROM arrivals WHERE tenant = ? ORDER BY rowid", (tenant,))]
 
 
 if __name__ == "__main__":

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """loki_sink against a stand-in for Loki's push API."""
+import json
 import unittest
 from datetime import UTC, datetime, timedelta
 
 from tests.servers.matrix.destinations import Loki
 from tests.servers.matrix.ends import TABLE
-from tests.servers.sink_cases import SinkCases
+from tests.servers.sink_cases import SINK, AppendingSinkCases
 from tests.support.command_line import main
+from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.waiting import wait_for
 
 
-class Sink(SinkCases, unittest.TestCase):
+class Sink(AppendingSinkCases, unittest.TestCase):
     destination, wrong_login, refusal = Loki, {"tenant": None}, "401"
 
     # github.com/grafana/loki/issues/8943
@@ -42,6 +45,68 @@ class Sink(SinkCases, unittest.TestCase):
         self.job(time_field="at")
         self.assertEqual(len(self.dead_letters(rows)), 1)
         self.assertEqual([row["id"] for row in self.end.rows()], [0, 1, 2, 3, 4, 6, 7])
+
+    def arrived_ids(self, tenant):
+        return [json.loads(line)["id"] for line in self.end.server.arrivals(tenant)]
+
+    def test_no_kind_of_rejected_entry_repeats_its_neighbours(self):
+        now = datetime.now(UTC)
+        faults = {20: {"text": "x" * 300_000}, 40: {"at": (now - timedelta(days=8)).isoformat(), "app": "old"}, 60: {"app": "x" * 3000},
+                  80: {"at": (now + timedelta(minutes=25)).isoformat()}, 100: {"at": (now - timedelta(hours=2)).isoformat()},
+                  120: {f"f{n}": "x" for n in range(15)}, 140: {"text": "x" * 300_000}}
+        rows = [{"id": n, "at": now.isoformat(), "app": "web"} | faults.get(n, {}) for n in range(160)]
+        self.job(time_field="at", labels={name: f"{{field.{name}}}" for name in ["app", *faults[120]]})
+        self.assertEqual(len(self.dead_letters(rows)), len(faults))
+        self.assertCountEqual(self.arrived_ids(self.end.name), set(range(160)) - set(faults))
+
+    def test_an_entry_behind_those_of_an_earlier_run_does_not_repeat_its_neighbours(self):
+        now = datetime.now(UTC)
+        self.job(time_field="at", labels={"app": "{field.app}"})
+        self.drain([{"id": 0, "at": now.isoformat(), "app": "web"}])
+        self.append({"id": n, "at": (now - timedelta(hours=2)).isoformat(), "app": "web" if n == 5 else "db"} for n in range(1, 9))
+        self.daemon.spawn("--until-drained").wait(180)
+        self.assertCountEqual(self.arrived_ids(self.end.name), set(range(9)) - {5})
+
+    def check_line_limit(self, kind, stored):
+        self.job(tenant=f"{self.end.name}-{kind}")
+        rows = [{"id": n, "text": "x" * size} for n, size in enumerate([1, 6000, 1, 20_000, 1, 300_000, 1, 2_000_000, 1])]
+        self.assertEqual(len(self.dead_letters(rows)), len(rows) - len(stored))
+        self.assertEqual(self.arrived_ids(f"{self.end.name}-{kind}"), stored)
+
+    def test_a_lowered_line_limit_repeats_nothing(self):
+        self.check_line_limit("strict", [0, 1, 2, 4, 6, 8])
+
+    def test_a_raised_line_limit_is_used(self):
+        self.check_line_limit("lenient", [0, 1, 2, 3, 4, 5, 6, 8])
+
+    def test_old_and_long_lines_share_requests_once_loki_has_accepted_one(self):
+        sizes = []
+
+        class Counts(QuietHandler):
+            def do_POST(self):
+                sizes.append(sum(len(stream["values"]) for stream in json.loads(self.read_body())["streams"]))
+                self.answer(204)
+
+        server = QuietServer(Counts)
+        self.addCleanup(server.stop)
+        self.job(url=server.url, time_field="at")
+        self.drain([{"at": "2020-01-01T00:00:00Z", "text": "x" * 5000}] * 500)
+        self.assertEqual(sum(sizes), 500)
+        self.assertLess(len(sizes), 100)
+
+    def test_a_label_without_a_value_is_reported_until_it_has_one(self):
+        self.job(labels={"level": "{field.level}", "app": "{field.app}", "filename": ""})
+        self.dead_letters([{"app": "web"}] * 100)
+        wait_for(lambda: "loki.empty_label" in str(self.daemon.status(SINK)), "the warning")
+        self.assertEqual([condition["subject"] for condition in self.daemon.status(SINK)["conditions"]], ["level"])
+        self.append([{"level": "info"}])
+        wait_for(lambda: "loki.empty_label" not in str(self.daemon.status(SINK)), "the warning to end")
+
+    def test_a_short_one_off_run_reports_a_label_without_a_value(self):
+        self.job(labels={"level": "{field.level}"})
+        self.append([{"severity": "info"}])
+        self.assertEqual(self.daemon.spawn("--until-drained", "--strict").wait(180), 1)
+        self.assertIn("no line has had a value for the label level", self.daemon.log())
 
     def test_a_record_gets_the_labels_that_it_has_fields_for(self):
         self.job(url=self.addresses["url"] + "/loki/api/v1/push", labels={"job": "web", "filename": "", "level": "{field.level}"})

@@ -3,27 +3,36 @@
 #include <cctype>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include <sluice/connector/codes.hpp>
 #include <sluice/delivery/chunked_sink.hpp>
 #include <sluice/http/api.hpp>
 #include <sluice/json_pointer.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/plugin.hpp>
 #include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
 
+#include "known_limits.hpp"
+
 namespace sluice::loki_sink {
 namespace {
 
 constexpr std::string_view kPushPath = "/loki/api/v1/push";
-constexpr std::int64_t kSecondsMax = 9'000'000'000;     // in nanoseconds, it fits into 64 bits
-constexpr std::int64_t kSpanMaxNs = 1'800'000'000'000;  // half of Loki's default window for late entries
+constexpr std::int64_t kSecondsMax = 9'000'000'000;  // in nanoseconds, it fits into 64 bits
+constexpr std::size_t kKnownStreamsMax = 10'000;
+constexpr std::uint64_t kUnlabelledLinesMax = 100;  // a few lines, such as a stack trace, may lack a field
 
 constexpr Code kCodes[] = {
+    {"loki.empty_label", CodeKind::kInvalidInput,
+     "No line has had a value for a label since the sink started. Check the label's template, and that no transform removes its field."},
     {"loki.not_stored", CodeKind::kRetry, "The response to a push was not 204. Loki blocks the tenant's ingestion, or `url` is not Loki."},
     {"loki.time", CodeKind::kInvalidInput, "The record's time is missing, is not RFC 3339, or is outside the years 1970 to 2255."},
 };
@@ -79,52 +88,126 @@ class LokiSink final : public ChunkedSink {
         api_(settings, context),
         path_(settings.url.ends_with(kPushPath) ? "" : kPushPath),
         time_field_(settings.time_field),
-        labels_(settings.label_templates()) {}
+        labels_(settings.label_templates()) {
+    for (const auto& [name, pattern] : settings.labels) {
+      if (!pattern.empty()) empty_labels_.insert(name);
+    }
+  }
 
   // An empty push needs the same permission as a real one. Loki 3 responds with 422.
   void open() override {
     check_connectivity(context(), api_.settings().connect.policy(), [this] {
       try {
-        post("");
+        post({});
       } catch (const OutcomeError& error) {
         if (error.outcome().http_status != 422) throw;
       }
     });
   }
 
-  // After a 400, Loki has stored the valid entries. The bisection sends them again unchanged, so Loki deduplicates them.
+  // A RecordError before the request splits the chunk without repeating an entry.
   void push(const Batch& batch, std::span<const Record> records) override {
-    std::map<std::string, Entries> by_labels;
-    for (const Record& record : records) append_entry(record, by_labels[labels_of(batch, record)]);
-    std::string streams;
-    for (const auto& [labels, entries] : by_labels)
-      streams.append(streams.empty() ? "" : ",")
-          .append(R"({"stream":{)")
-          .append(labels)
-          .append(R"(},"values":[)")
-          .append(entries.json)
-          .append("]}");
-    post(streams);
+    Streams streams;
+    Measures measures;
+    for (const Record& record : records) {
+      const auto stream = streams.try_emplace(labels_of(batch, record)).first;
+      stream->second.add(entry_of(record));
+      measures = measure_last(stream->first, stream->second);
+      if (records.size() > 1 && !(limits_.allow(measures) && is_window_known(stream->first, measures)))
+        throw RecordError("loki.not_stored", "Loki may reject this entry, so it is sent alone");
+    }
+    try {
+      post(streams);
+    } catch (const OutcomeError& error) {
+      if (records.size() == 1 && error.outcome().http_status == 400) limits_.note_rejected(measures);
+      throw;
+    }
+    if (records.size() == 1) limits_.note_accepted(measures);
+    if (newest_ns_.size() > kKnownStreamsMax) newest_ns_.clear();
+    for (const auto& [labels, stream] : streams) {
+      std::int64_t& newest = newest_ns_[labels];
+      newest = std::max(newest, stream.latest_ns);
+      for (const auto& label : labels) note_value(label.first);
+    }
+    // The result of a one-off run must show the warning even for a few lines.
+    const std::uint64_t enough = context().is_one_off() ? 1 : kUnlabelledLinesMax;
+    if (std::exchange(lines_, lines_ + records.size()) < enough && lines_ >= enough) report_empty_labels();
   }
 
  private:
-  struct Entries {
-    std::string json;
+  using Labels = std::map<std::string, std::string>;
+  struct Entry {
+    std::int64_t time_ns;
+    std::string line;
+  };
+  struct Stream {
+    std::vector<Entry> entries;
     std::int64_t earliest_ns = INT64_MAX;
     std::int64_t latest_ns = 0;
-  };
 
-  void post(const std::string& streams) {
-    const int status = api_.post(path_, R"({"streams":[)" + streams + "]}").status;
+    void add(Entry entry) {
+      earliest_ns = std::min(earliest_ns, entry.time_ns);
+      latest_ns = std::max(latest_ns, entry.time_ns);
+      // This splits the chunk. If it were sent twice, Loki would reject its stored early entries as too far behind.
+      if (latest_ns - earliest_ns > kHalfWindowNs) throw RecordError("loki.time", "the entries are too far apart for one push");
+      entries.push_back(std::move(entry));
+    }
+  };
+  using Streams = std::map<Labels, Stream>;
+
+  [[nodiscard]] Measures measure_last(const Labels& labels, const Stream& stream) const {
+    const Entry& entry = stream.entries.back();
+    const std::int64_t age = (context().wall_us() * 1000) - entry.time_ns;
+    const auto known = newest_ns_.find(labels);
+    Measures measures{.line_bytes = std::ssize(entry.line),
+                      .labels = std::ssize(labels),
+                      .age_ns = age,
+                      .ahead_ns = -age,
+                      .behind_ns = std::max(stream.latest_ns, known == newest_ns_.end() ? 0 : known->second) - entry.time_ns};
+    for (const auto& [name, value] : labels) measures.label_bytes = std::max({measures.label_bytes, std::ssize(name), std::ssize(value)});
+    return measures;
+  }
+
+  // An old entry may be too far behind the entries that an earlier run has stored.
+  [[nodiscard]] bool is_window_known(const Labels& labels, const Measures& entry) const {
+    return entry.age_ns <= kHalfWindowNs || newest_ns_.contains(labels);
+  }
+
+  void note_value(const std::string& label) {
+    if (empty_labels_.erase(label) > 0) context().clear_condition("loki.empty_label", label);
+  }
+
+  void report_empty_labels() const {
+    for (const std::string& name : empty_labels_) {
+      context().set_condition({.code = "loki.empty_label",
+                               .subject = name,
+                               .text = "no line has had a value for the label " + name + ", so Loki's streams lack it",
+                               .hint = "Check the template in `labels`, and that no transform removes its field."});
+    }
+  }
+
+  void post(const Streams& streams) {
+    std::string body;
+    JsonWriter json(body);
+    json.begin_object().key("streams").begin_array();
+    for (const auto& [labels, stream] : streams) {
+      json.begin_object().key("stream").begin_object();
+      for (const auto& [name, value] : labels) json.key(name).string(value);
+      json.end_object().key("values").begin_array();
+      for (const Entry& entry : stream.entries) json.begin_array().string(std::to_string(entry.time_ns)).string(entry.line).end_array();
+      json.end_array().end_object();
+    }
+    json.end_array().end_object();
+    const int status = api_.post(path_, body).status;
     if (status == 204) return;
     throw ConnectorError("loki.not_stored", "the server responded " + std::to_string(status) + " instead of 204",
                          {.hint = "check that `url` is Loki's; 260 means that Loki blocks the tenant's ingestion"});
   }
 
   // Each partition is a stream of its own, because Loki rejects entries that are far behind their stream's newest.
-  std::string labels_of(const Batch& batch, const Record& record) {
+  Labels labels_of(const Batch& batch, const Record& record) {
     const Batch::Location origin = batch.origin_of(record);
-    std::map<std::string_view, std::string> labels{{"job", std::string(origin.stream)}};
+    Labels labels{{"job", std::string(origin.stream)}};
     if (origin.topic != origin.stream) labels["topic"] = origin.topic;
     if (origin.partition > 0) labels["partition"] = std::to_string(origin.partition);
     for (const Header& header : record.headers()) {
@@ -137,27 +220,15 @@ class LokiSink final : public ChunkedSink {
         labels.erase(name);  // a line without the field, such as a stack trace, must still arrive
       }
     }
-    std::string json;
-    for (const auto& [name, value] : labels) {
-      if (value.empty() || !is_utf8(value)) continue;
-      json.append(json.empty() ? "\"" : ",\"").append(name).append("\":");
-      append_json_string(value, json);
-    }
-    return json;
+    std::erase_if(labels, [](const auto& label) { return label.second.empty() || !is_utf8(label.second); });
+    return labels;
   }
 
-  void append_entry(const Record& record, Entries& entries) {
+  Entry entry_of(const Record& record) {
     if (record.is_tombstone()) throw RecordError("record.invalid_payload", "the record is a tombstone, which has no line to store");
     if (!is_utf8(record.payload_or_empty())) throw RecordError("record.invalid_payload", "the payload is not valid UTF-8");
     const std::int64_t time = time_of(record) + tie_breaker(record);
-    entries.earliest_ns = std::min(entries.earliest_ns, time);
-    entries.latest_ns = std::max(entries.latest_ns, time);
-    // This splits the chunk. If it were sent twice, Loki would reject its stored early entries as too far behind.
-    if (entries.latest_ns - entries.earliest_ns > kSpanMaxNs) throw RecordError("loki.time", "the entries are too far apart for one push");
-    std::string& out = entries.json;
-    out.append(out.empty() ? "[\"" : ",[\"").append(std::to_string(time)).append("\",");
-    append_json_string(line_of(record.payload_or_empty()), out);
-    out += ']';
+    return {.time_ns = time, .line = std::string(line_of(record.payload_or_empty()))};
   }
 
   // An event that has only a message is stored as that text.
@@ -187,6 +258,10 @@ class LokiSink final : public ChunkedSink {
   std::string time_field_;
   std::map<std::string, NameTemplate> labels_;
   JsonDocument document_;
+  KnownLimits limits_;
+  std::map<Labels, std::int64_t> newest_ns_;  // that Loki has accepted
+  std::set<std::string> empty_labels_;        // the configured labels that have had no value
+  std::uint64_t lines_ = 0;
 };
 
 }  // namespace
