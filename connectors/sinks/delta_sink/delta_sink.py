@@ -7,7 +7,8 @@ import json
 import os
 import re
 import sys
-from collections.abc import Mapping, Sequence
+import tempfile
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from sluice.mirror.plain import plain_name
 
 __version__ = sluice.__version__
 SLUICE_CODES = [sluice.Code("delta.schema_changed", sluice.CodeKind.CONFLICT, "Another writer gave a column a different type. Restart the sink.")]
+OWN_TYPE = b"Type chosen by Sluice"  # the comment of a column that the sink may widen
 
 
 class S3Settings(sluice.Settings):
@@ -68,10 +70,20 @@ class Table:
 
     def __init__(self, url: str, options: dict[str, str]) -> None:
         self.url, self.options = url, options
+        self.report_progress: Callable[[], None] = lambda: None
         self.stored: Any = None
         self.pending: list[tuple[str, list[int], Any]] = []  # an application id, the offset of each row, and the rows
         self.refresh()
-        self.schema = self.stored_schema()
+        self.adopt_stored_schema()
+
+    def adopt_stored_schema(self) -> None:
+        """`schema` has the columns of the waiting rows. delta-rs computes a generated column only if the rows lack it."""
+        import pyarrow
+
+        stored = self.stored_schema()
+        self.generated = {field.name for field in stored if b"delta.generationExpression" in (field.metadata or {})}
+        self.schema = pyarrow.schema(field for field in stored if field.name not in self.generated)
+        self.refused: set[tuple[str, Any]] = set()  # columns, and the wider types that their stored values do not fit
 
     def stored_schema(self) -> Any:
         import pyarrow
@@ -89,39 +101,104 @@ class Table:
     def next_offset(self, application: str) -> int:
         return int(self.stored and self.stored.transaction_version(application) or 0)
 
+    def with_progress(self, batches: Iterable[Any]) -> Iterator[Any]:
+        for batch in batches:
+            self.report_progress()
+            yield batch
+
+    def scan(self, columns: list[str]) -> Iterator[Any]:
+        import pyarrow
+
+        return self.with_progress(pyarrow.RecordBatchReader.from_stream(self.stored.scan(columns)))
+
+    def may_widen(self, name: str, arrow: Any) -> bool:
+        from sluice.arrow_rows import holds
+
+        if not holds(arrow, (rows[name] for _, _, rows in self.pending if name in rows.schema.names)):
+            return False
+        stored = self.stored_schema()
+        if name not in stored.names:
+            return True
+        is_own = (stored.field(name).metadata or {}).get(b"comment") == OWN_TYPE
+        if not is_own or self.stored.metadata().configuration.get("delta.appendOnly", "").lower() == "true" or (name, arrow) in self.refused:
+            return False
+        if not holds(arrow, (batch[0] for batch in self.scan([name]))):
+            self.refused.add((name, arrow))
+        return (name, arrow) not in self.refused
+
     def commit(self) -> None:
         """Leaves out the rows that the table has, because an attempt without a response may have succeeded."""
         import deltalake
         import pyarrow
 
+        from sluice.arrow_rows import cast_rows
+
         self.refresh()
         starts = {application: self.next_offset(application) for application in {entry[0] for entry in self.pending}}
         ends = {application: offsets[-1] + 1 for application, offsets, _ in self.pending if offsets[-1] >= starts[application]}
         if ends:
-            self.check_types()
-            pieces = [rows.slice(bisect.bisect_left(offsets, starts[application])) for application, offsets, rows in self.pending]
+            schema = self.agree_types()
+            pieces = [cast_rows(rows.slice(bisect.bisect_left(offsets, starts[application])), schema) for application, offsets, rows in self.pending]
             # Two commits with one application id conflict only if they start from a version, so the table is created empty.
-            self.stored = self.stored or deltalake.DeltaTable.create(self.url, self.schema, storage_options=self.options,
+            self.stored = self.stored or deltalake.DeltaTable.create(self.url, schema, storage_options=self.options,
                                                                      commit_properties=deltalake.CommitProperties(max_commit_retries=0))
+            # A merge would move the generated columns behind the others.
+            if self.generated and (added := [field for field in schema if field.name not in self.stored_schema().names]):
+                self.stored.alter.add_columns(deltalake.Schema.from_arrow(pyarrow.schema(added)).fields)
+                self.sync()
             properties = deltalake.CommitProperties(app_transactions=[deltalake.Transaction(*end) for end in ends.items()])
             deltalake.write_deltalake(self.stored, pyarrow.concat_tables(pieces, promote_options="default"), mode="append",
                                       schema_mode="merge", commit_properties=properties)
-        if self.url.startswith("file://"):
-            self.sync(Path(unquote(self.url.removeprefix("file://"))))
+        self.sync()
         self.pending.clear()
-        self.schema = self.stored_schema()
+        self.adopt_stored_schema()
 
-    def check_types(self) -> None:
-        """delta-rs would cast the waiting rows to another writer's types. Only `push` can reject a row, so they must be read again."""
-        ours = {field.name: field.type for field in self.schema}
-        for field in self.stored_schema():
-            if ours.get(field.name, field.type) != field.type:
-                raise sluice.FatalError("delta.schema_changed",
-                                        f"another writer made the column {field.name} of {self.url} {field.type}, not {ours[field.name]}",
+    def agree_types(self) -> Any:
+        """Widens the stored columns that the waiting rows need, and returns the schema with which to append those rows."""
+        import pyarrow
+
+        from sluice.arrow_rows import holds, wider_types
+
+        stored, widened = self.stored_schema(), {}
+        for name in set(stored.names) & set(self.schema.names):
+            ours, theirs = self.schema.field(name).type, stored.field(name).type
+            waiting = (rows[name] for _, _, rows in self.pending if name in rows.schema.names)
+            if ours == theirs or (theirs in wider_types(ours, theirs) and holds(theirs, waiting)):
+                continue
+            # delta-rs would cast the waiting rows with a loss. Only `push` can reject a row, so they must be read again.
+            if ours not in wider_types(theirs, ours) or not self.may_widen(name, ours):
+                raise sluice.FatalError("delta.schema_changed", f"another writer made the column {name} of {self.url} {theirs}, not {ours}",
                                         hint="after a restart, the sink reads the uncommitted rows again with the table's types")
+            widened[name] = ours
+        if widened:
+            stored = pyarrow.schema(field.with_type(widened.get(field.name, field.type)) for field in stored)
+            self.rewrite(stored)
+        return pyarrow.schema(stored.field(field.name) if field.name in stored.names else field.with_metadata({b"comment": OWN_TYPE})
+                              for field in self.schema)
 
-    def sync(self, folder: Path) -> None:
+    def rewrite(self, schema: Any) -> None:
+        """delta-rs cannot change a type in place. Without retries, the commit fails if another writer has added rows meanwhile."""
+        import deltalake
+        import pyarrow
+
+        from sluice.arrow_rows import cast_rows
+
+        # delta-rs cannot read a table while it writes one.
+        with tempfile.TemporaryFile() as spool:
+            with pyarrow.ipc.new_stream(spool, schema, options=pyarrow.ipc.IpcWriteOptions(compression="zstd")) as writer:
+                for batch in self.scan(schema.names):
+                    writer.write_batch(cast_rows(batch, schema))
+            spool.seek(0)
+            rows = pyarrow.RecordBatchReader.from_batches(schema, self.with_progress(pyarrow.ipc.open_stream(spool)))
+            deltalake.write_deltalake(self.stored, rows, mode="overwrite", schema_mode="overwrite",
+                                      commit_properties=deltalake.CommitProperties(max_commit_retries=0))
+        self.sync()
+
+    def sync(self) -> None:
         """delta-rs does not sync local files."""
+        if not self.url.startswith("file://"):
+            return
+        folder = Path(unquote(self.url.removeprefix("file://")))
         version = self.stored.version()
         commit, previous = (folder / f"_delta_log/{number:020}.json" for number in (version, version - 1))
         added = [folder / unquote(action["add"]["path"]) for action in map(json.loads, commit.read_bytes().splitlines()) if "add" in action]
@@ -168,6 +245,7 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
         if url not in self.tables:
             self.tables[url] = Table(url, self.options)
             self.context.report_progress()
+        self.tables[url].report_progress = self.context.report_progress
         return self.tables[url]
 
     def application(self, of: sluice.Partition) -> str:
@@ -181,7 +259,7 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
         from sluice.arrow_rows import arrow_table
 
         table = self.table_of(batch.origin_of(records[0]))
-        rows = arrow_table(records, table.schema, self.context, table.url.rpartition("/")[2])
+        rows = arrow_table(records, table.schema, self.context, table.url.rpartition("/")[2], computed=table.generated, may_widen=table.may_widen)
         table.schema = rows.schema
         table.pending.append((self.application(batch.partition), [record.offset for record in records], rows))
 

@@ -3,14 +3,14 @@
 import importlib
 import itertools
 import json
-from collections.abc import Iterable, Sequence
-from typing import Any
+from collections.abc import Callable, Collection, Iterable, Sequence
+from typing import Any, NamedTuple
 
 from .context import Context
 from .errors import RecordError
 from .exact_json import to_json
 from .headers import COLUMNS_HEADER
-from .mirror.plain import OtherColumns, RowDecoder, infer_types, original_column
+from .mirror.plain import Misfit, OtherColumns, RowDecoder, infer_types, original_column
 from .mirror.values import Storage, StoredColumn, loader
 from .records import SinkRecord
 from .table_schema import Type, read_table_schema
@@ -20,6 +20,7 @@ pa = importlib.import_module("pyarrow")
 _COLUMNS_MAX = 2000
 _DIGITS_MAX = 38
 _OPEN_SCALE = 9
+_INTEGER_DIGITS = {8: 3, 16: 5, 32: 10, 64: 19}
 _DAY_US = 86_400_000_000
 _DAYS = (-719_162, 2_932_896)  # the years 1 to 9999, which every query engine reads
 _MICROSECONDS = (_DAYS[0] * _DAY_US, (_DAYS[1] + 1) * _DAY_US - 1)
@@ -28,6 +29,13 @@ _TYPES = {"boolean": pa.bool_(), "int16": pa.int16(), "int32": pa.int32(), "int6
           "string": pa.string(), "binary": pa.binary(), "date": pa.date32(), "timestamp": pa.timestamp("us"), "timestamptz": pa.timestamp("us", "UTC")}
 _KINDS = {arrow: kind for kind, arrow in _TYPES.items()}
 _NEVER_ROUNDED = ("int16", "int32", "int64", "date")
+
+
+class _Target(NamedTuple):
+    context: Context
+    name: str
+    computed: frozenset[str]  # in lower case
+    may_widen: Callable[[str, Any], bool]
 
 
 def _described_type(kind: Type, has_database_text: bool) -> Any:
@@ -49,6 +57,55 @@ def _inferred_type(values: Iterable[object]) -> Any:
     if kinds <= {"int64", "decimal", "double"} and kinds != {"int64"}:
         return pa.float64() if "double" in kinds else pa.decimal128(_DIGITS_MAX, 0)
     return _TYPES.get(kinds.pop(), pa.string()) if len(kinds) == 1 else pa.string()
+
+
+def _digits(arrow: Any) -> tuple[int, int] | None:
+    """The digits before and after the point of an exact number."""
+    if pa.types.is_integer(arrow):
+        return _INTEGER_DIGITS[arrow.bit_width], 0
+    return (arrow.precision - arrow.scale, arrow.scale) if pa.types.is_decimal(arrow) else None
+
+
+def wider_types(present: Any, needed: Any) -> list[Any]:
+    """The Arrow types, best first, to which a column can change to take values of the type `needed`. Its largest values may not fit them."""
+    ours, theirs = _digits(present), _digits(needed)
+    found = []
+    if pa.types.is_date(present) and pa.types.is_timestamp(needed):
+        found = [needed]
+    elif pa.types.is_integer(present) and pa.types.is_integer(needed):
+        found = [max(present, needed, key=lambda arrow: arrow.bit_width)]
+    elif ours and theirs:
+        scale = max(ours[1], theirs[1])
+        found = [pa.decimal128(min(max(ours[0], theirs[0]) + scale, _DIGITS_MAX), scale)]
+    elif ours and ours[1] == 0 and pa.types.is_floating(needed):
+        found = [pa.float64()] if pa.types.is_integer(present) else []
+        found.append(pa.decimal128(_DIGITS_MAX, _OPEN_SCALE))
+    elif present == pa.float32() and needed == pa.float64():
+        found = [needed]
+    return [arrow for arrow in found if arrow != present]
+
+
+def holds(arrow: Any, columns: Iterable[Any]) -> bool:
+    """Whether a type of `wider_types` keeps every value of these Arrow arrays."""
+    try:
+        for column in columns:
+            _cast(column, arrow)
+    except pa.ArrowInvalid:
+        return False
+    return True
+
+
+def _cast(column: Any, arrow: Any) -> Any:
+    # Arrow casts integers directly only to a decimal that holds their whole range.
+    if pa.types.is_integer(column.type) and pa.types.is_decimal(arrow):
+        column = column.cast(pa.decimal128(_DIGITS_MAX, 0))
+    return column.cast(arrow)
+
+
+def cast_rows(rows: Any, schema: Any) -> Any:
+    """Gives each column of an Arrow table or batch the type that it has in `schema`."""
+    fields = [schema.field(name) for name in rows.schema.names]
+    return type(rows).from_arrays([_cast(column, field.type) for column, field in zip(rows.columns, fields, strict=True)], schema=pa.schema(fields))
 
 
 def _storage(arrow: Any) -> Storage:
@@ -90,7 +147,7 @@ def _described_columns(record: SinkRecord) -> tuple[dict[str, Any], OtherColumns
 
 def _misfit(field: Any, text: str) -> RecordError:
     return RecordError("record.invalid_payload", f"{text[:60]} does not fit the column {field.name} ({field.type})",
-                       hint="convert the field with a transform, or give the column another type")
+                       hint="convert the field with a transform, or widen the column at the destination")
 
 
 def _array(field: Any, rows: Sequence[dict[str, Any]]) -> Any:
@@ -101,19 +158,38 @@ def _array(field: Any, rows: Sequence[dict[str, Any]]) -> Any:
     return array
 
 
-def _rows_of_one_description(records: Sequence[SinkRecord], schema: Any, context: Context, table: str) -> Any:
+def _widened(schema: Any, misfits: dict[int, list[Misfit]], objects: Sequence[Any], described: dict[str, Any], target: _Target) -> Any:
+    values: dict[str, list[object]] = {}
+    for index, misfit in ((index, misfit) for index, found in misfits.items() for misfit in found if not misfit.is_respelled):
+        values.setdefault(misfit.column, []).append(objects[index][misfit.column])
+    for name, unfit in values.items():
+        field = schema.field(name)
+        candidates = wider_types(field.type, described[name] if name in described else _inferred_type(unfit))
+        if (wider := next((arrow for arrow in candidates if target.may_widen(name, arrow)), None)) is not None:
+            schema = schema.set(schema.get_field_index(name), field.with_type(wider))
+    return schema
+
+
+def _rows_of_one_description(records: Sequence[SinkRecord], schema: Any, target: _Target) -> Any:
     objects = [record.json() for record in records]
     if not all(isinstance(each, dict) for each in objects):
         raise RecordError("record.invalid_payload", "the payload is not a JSON object")
     described, others = _described_columns(records[0])
     known = set(schema.names)
     for name in described | {name: None for each in objects for name, value in each.items() if value is not None}:
-        if name not in known:
+        if name not in known and name.lower() not in target.computed:
             schema = _with_column(schema, name, described[name] if name in described else _inferred_type(each.get(name) for each in objects))
     if not schema.names:
         raise RecordError("record.invalid_payload", "the record has no value, and the table has no column yet")
-    columns = [StoredColumn(field.name, _storage(field.type), is_inferred=described.get(field.name) != field.type) for field in schema]
-    lines, misfits = RowDecoder(columns, others).decode([record.payload or b"" for record in records])
+
+    def decode() -> tuple[list[bytes], dict[int, list[Misfit]]]:
+        columns = [StoredColumn(field.name, _storage(field.type), is_inferred=described.get(field.name) != field.type) for field in schema]
+        return RowDecoder(columns, others).decode([record.payload or b"" for record in records])
+
+    lines, misfits = decode()
+    if (wider := _widened(schema, misfits, objects, described, target)) != schema:
+        schema = wider
+        lines, misfits = decode()
     if b"" in lines:
         raise RecordError("record.invalid_payload", "the payload is nested too deeply, or is not valid Unicode")
     rows = json.loads(b"[%s]" % b",".join(lines))
@@ -128,18 +204,25 @@ def _rows_of_one_description(records: Sequence[SinkRecord], schema: Any, context
         rows[index].setdefault(original, misfit.original)
     result = pa.table([_array(field, rows) for field in schema], schema=schema)
     for misfit in {misfit._replace(original="") for found in misfits.values() for misfit in found}:
-        misfit.report(context, table)
+        misfit.report(target.context, target.name)
     return result
 
 
-def arrow_table(records: Sequence[SinkRecord], schema: Any, context: Context, table: str) -> Any:
+def arrow_table(records: Sequence[SinkRecord], schema: Any, context: Context, table: str, *, computed: Collection[str] = (),
+                may_widen: Callable[[str, Any], bool] | None = None) -> Any:
     """Returns the records with the columns of the Arrow `schema`, followed by a described or inferred column for each new field.
 
-    A value that loses fraction digits or its spelling keeps its text in an extra column, and the status names `table`. Any other value that
-    does not fit raises RecordError.
+    The fields in `computed` are left out, because the destination generates them. If a value does not fit, its column gets the first of
+    `wider_types` for which `may_widen(column, type)` is true. Otherwise a value that loses fraction digits or its spelling keeps its text
+    in an extra column, and the status names `table`. Any other value that does not fit raises RecordError.
     """
-    pieces = []
+    pieces: list[Any] = []
+
+    def allows(name: str, arrow: Any) -> bool:
+        return may_widen is not None and holds(arrow, (rows[name] for rows in pieces if name in rows.schema.names)) and may_widen(name, arrow)
+
+    target = _Target(context, table, frozenset(map(str.lower, computed)), allows)
     for _, run in itertools.groupby(records, lambda record: read_table_schema(dict(record.headers))):
-        pieces.append(_rows_of_one_description(list(run), schema, context, table))
+        pieces.append(_rows_of_one_description(list(run), schema, target))
         schema = pieces[-1].schema
-    return pa.concat_tables(pieces, promote_options="default")
+    return pa.concat_tables([cast_rows(rows, schema) for rows in pieces], promote_options="default")

@@ -8,7 +8,7 @@ import unittest
 from tests.servers.delta.lake import PYTHON, query
 from tests.servers.matrix.destinations import Delta
 from tests.servers.matrix.ends import TABLE
-from tests.servers.sink_cases import SinkCases
+from tests.servers.sink_cases import AppendingSinkCases
 from tests.support.catalogue import run
 from tests.support.certificates import Certificates
 from tests.support.command_line import BUILD, SOURCE, main
@@ -17,9 +17,13 @@ from tests.support.quiet_server import QuietHandler, QuietServer
 CREATE = """import sys, deltalake, pyarrow as pa
 columns = [pa.field("id", pa.int8(), False), ("city", pa.string()), ("at", pa.struct({"x": pa.float64()})), ("tags", pa.map_(pa.string(), pa.int32()))]
 deltalake.DeltaTable.create(sys.argv[1], pa.schema(columns), partition_by=["city"])"""
+CREATE_GENERATED = """import sys, deltalake, pyarrow as pa
+day = pa.field("day", pa.date32(), False, {"delta.generationExpression": "CAST(ts AS DATE)"})
+deltalake.DeltaTable.create(sys.argv[1], pa.schema([("ts", pa.timestamp("us", "UTC")), day, ("id", pa.int64())]), partition_by=["day"])"""
+APPEND_ONLY = 'import sys, deltalake; deltalake.DeltaTable(sys.argv[1]).alter.set_table_properties({"delta.appendOnly": "true"})'
 
 
-class Sink(SinkCases, unittest.TestCase):
+class Sink(AppendingSinkCases, unittest.TestCase):
     destination, refusal = Delta, "403"
 
     @property
@@ -73,6 +77,46 @@ class Sink(SinkCases, unittest.TestCase):
         self.drain([{"orderId": 1, "city": "x"}])
         self.drain([{"orderId": 2, "city": "x", "a.b": 5}])
         self.assertEqual(query(table, 'SELECT orderId, "a.b" FROM t ORDER BY 1'), [{"orderId": 1, "a.b": None}, {"orderId": 2, "a.b": 5}])
+
+    def test_a_fraction_widens_a_stored_column_of_integers(self):
+        self.job(url=None, s3=None, directory="../lake")
+        self.drain([{"id": n, "price": 10, "name": f"item {n}", "more": {"a": [n]}} for n in range(50_000)])
+        self.drain([{"id": -1, "price": 19.99, "late": 1}])
+        self.drain([{"id": -2, "price": 5, "late": 0.5}])
+        self.assertEqual(query(self.daemon.root / "lake" / TABLE, "SELECT count(DISTINCT id) AS ids, count(name) AS names, "
+                                                                  "round(sum(price), 2) AS total, sum(late) AS late FROM t"),
+                         [{"ids": 50_002, "names": 50_000, "total": 500_024.99, "late": 1.5}])
+
+    def test_a_column_follows_its_source_from_int_to_bigint(self):
+        origin, source = self.from_postgres("id int PRIMARY KEY, tags text[], data bytea")
+        origin.sql("INSERT INTO data VALUES (now(), 1, '{x}', 'ab')")
+        self.job(source)
+        self.drain()
+        origin.sql("ALTER TABLE data ALTER id TYPE bigint; INSERT INTO data VALUES (now(), 3000000000)")
+        self.drain()
+        self.assertEqual(self.end.rows("SELECT DISTINCT id, typeof(id) AS type, concat_ws(' ', tags, data) AS rest FROM t ORDER BY id"),
+                         [{"id": 1, "type": "BIGINT", "rest": "[x] ab"}, {"id": 3_000_000_000, "type": "BIGINT", "rest": ""}])
+
+    def test_an_append_only_table_is_not_rewritten(self):
+        table = self.daemon.root / "lake" / TABLE
+        self.job(url=None, s3=None, directory="../lake", batching={"flush_interval": "100ms"})
+        self.drain([{"price": 10}])
+        run(PYTHON, "-c", APPEND_ONLY, table)
+        self.append([{"price": 19.99}, {"price": 20}])
+        self.daemon.spawn("--until-drained").wait(180)
+        self.assertIn("19.99 does not fit the column price", self.daemon.log())
+        self.assertEqual(query(table, "FROM t ORDER BY price"), [{"price": 10}, {"price": 20}])
+
+    def test_the_table_computes_its_generated_columns(self):
+        table = self.daemon.root / "table"
+        run(PYTHON, "-c", CREATE_GENERATED, table)
+        self.job(url=table.as_uri(), s3=None)
+        self.drain([{"id": 1, "ts": "2026-03-25T10:00:00Z"}, {"id": 2, "ts": "2026-03-26T10:00:00Z", "day": "2020-01-01"}])
+        self.drain([{"id": 3, "ts": "2026-03-26T11:00:00Z", "price": 10}])
+        self.drain([{"id": 4, "ts": "2026-03-26T12:00:00Z", "price": 19.99}])
+        self.assertEqual(query(table, "SELECT id, price FROM t WHERE day = '2026-03-26' ORDER BY id"),
+                         [{"id": 2, "price": None}, {"id": 3, "price": 10}, {"id": 4, "price": 19.99}])
+        self.assertEqual(list(query(table)[0]), ["ts", "day", "id", "price"])
 
     def test_a_database_row_keeps_its_types(self):
         origin, source = self.from_postgres("id int NOT NULL, price numeric(10,2), tags text[], day date, data bytea, span interval, more jsonb, u uuid, t time")
