@@ -23,9 +23,6 @@ class Mirror(unittest.TestCase):
         self.server, self.index = self.end.server, self.end.name
         self.source_key, self.sink_key = f"{self.origin.name}_source", f"{self.origin.name}_sink"
 
-    def indexes(self) -> list[str]:
-        return [index["uid"] for index in self.server.call("GET", "indexes?limit=1000")["results"]]
-
     def table(self, columns: str, rows: str) -> None:
         self.origin.columns = columns
         self.source = self.origin.section("source")
@@ -35,7 +32,7 @@ class Mirror(unittest.TestCase):
         self.daemon.deploy(self.origin.name, "edition = 4\n" + self.source + job_section("sink", "meilisearch_sink", **self.addresses | settings))
 
     def search(self, field: str, **query: object) -> list[object]:
-        if self.index not in self.indexes():
+        if self.index not in self.server.created_indexes():
             return []
         return sorted(hit.get(field) for hit in self.server.call("POST", f"indexes/{self.index}/search", query)["hits"])
 
@@ -63,7 +60,7 @@ class Mirror(unittest.TestCase):
         self.expect("name", ["apple", "fig"], q="fruit")
         self.origin.sql("TRUNCATE food; INSERT INTO food VALUES (4, 'fig')")
         self.expect("id", [4], q="fruit")
-        self.assertEqual([name for name in self.indexes() if self.end.name in name], [self.index])
+        wait_for(lambda: [name for name in self.server.created_indexes() if self.end.name in name] == [self.index], "the other indexes to go")
         self.assertEqual(self.server.call("POST", "indexes/_sluice_state/search", {"q": "food"})["hits"], [])
 
     def test_filters_see_numbers_arrays_and_json_and_verify_agrees(self) -> None:
@@ -101,7 +98,8 @@ class Mirror(unittest.TestCase):
         self.expect("id", sorted(keys[1::2]))
 
     def test_a_mirror_takes_over_the_index_of_a_polling_job_only_if_it_is_told_to(self) -> None:
-        self.server.run_task("POST", f"indexes/{self.index}/documents?primaryKey=id", [{"id": 1, "name": "old"}, {"id": 9, "name": "deleted"}])
+        self.server.run_task("POST", "indexes", {"uid": self.index, "primaryKey": "id"})
+        self.server.run_task("POST", f"indexes/{self.index}/documents", [{"id": 1, "name": "old"}, {"id": 9, "name": "deleted"}])
         self.table("id int PRIMARY KEY, name text", "VALUES (1, 'apple'), (2, 'pear')")
         self.job()
         self.daemon.start()

@@ -39,3 +39,9 @@ class Meilisearch(Server):
         task = f"tasks/{self.call(method, path, body)['taskUid']}"
         wait_for(lambda: self.call("GET", task)["finishedAt"], task)
         assert self.call("GET", task)["status"] == "succeeded", self.call("GET", task)
+
+    def created_indexes(self):
+        """Those that a task has created and none has deleted. Meilisearch 1.5 can fail or crash if it lists its indexes during a deletion."""
+        tasks = self.call("GET", "tasks?types=indexCreation,indexDeletion&statuses=succeeded&limit=10000")["results"]
+        latest = {task["indexUid"]: task["type"] for task in reversed(tasks)}
+        return [name for name, kind in latest.items() if kind == "indexCreation"]

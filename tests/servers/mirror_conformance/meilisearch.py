@@ -24,7 +24,7 @@ class Adapter(Destination):
         return {"url": self.server.url, "token": PASSWORD}
 
     def tables(self) -> list[str]:
-        return [index["uid"] for index in self.server.call("GET", "indexes?limit=1000")["results"]]
+        return self.server.created_indexes()
 
     def rows(self, table: str) -> list[Row]:
         documents = self.server.call("GET", f"indexes/{table}/documents?limit=100000", parse_float=Decimal)["results"]
@@ -38,7 +38,8 @@ class Adapter(Destination):
 
     def block(self, table: str) -> None:
         """Swaps in a copy whose primary key is not the table's."""
-        self.server.run_task("POST", f"indexes/{BLOCKED}/documents?primaryKey=n", self.rows(table))
+        self.server.run_task("POST", "indexes", {"uid": BLOCKED, "primaryKey": "n"})
+        self.server.run_task("POST", f"indexes/{BLOCKED}/documents", self.rows(table))
         self.unblock(table)
 
     def unblock(self, table: str) -> None:
