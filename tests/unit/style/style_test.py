@@ -158,7 +158,8 @@ SINGLE_HOMES = [
     (r'== "NULL"', 'item == "NULL"', ("sdk/src/values/", "sdk/python/sluice/mirror_conformance/", "connectors/lib/mysql/schema_reader.cpp",
                                       "connectors/sources/postgres_cdc_source/src/catalog/partitions.cpp"), "values::ArrayScanner"),
     (r"enum class (Family|ColumnKind|ConnectKind)\b", "enum class Family {", (), "TypeKind"),
-    (r"\b(drop_columns|rename_columns|add_columns)\(", "void rename_columns() {", ("sdk/src/mirror/plan/",), "mirror::plan"),
+    (r"\b(drop_columns|rename_columns|add_columns)\(", "void rename_columns() {",
+     ("sdk/src/mirror/plan/", "connectors/sinks/delta_sink/"), "mirror::plan"),  # delta-rs has a method of that name
     (r"\b(DebeziumTables|debezium_tables|MovedRow|moved_row|PartitionNotes)\b", '#include "moved_row.hpp"', (), "sluice/mirror/untracked.hpp"),
     (r"\b(inferred_type|type_of_value|type_for_field|has_fraction)\(|def infer_type\(value", "Type type_of_value(JsonValue value) {",
      ("runtime/modules/connect/smt/",), "values::infer_type"),

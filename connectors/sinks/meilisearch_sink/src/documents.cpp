@@ -8,6 +8,7 @@
 
 #include <sluice/delivery/documents.hpp>
 #include <sluice/json_writer.hpp>
+#include <sluice/values/numbers.hpp>
 
 #include "settings.hpp"
 
@@ -16,6 +17,7 @@ namespace {
 
 constexpr std::size_t kPlainIdMax = 200;
 constexpr int kExactDigits = 15;
+constexpr int kExactPowerOfTen = 22;
 constexpr double kNumberTolerance = 1e-15;  // Meilisearch's parser can change the last bits of a fraction
 
 // Hashes the texts of the values, ordered by their names.
@@ -68,11 +70,10 @@ bool has_inexact_number(JsonValue value) {
     if (has_inexact_number(member)) return true;
   }
   if (value.kind() != JsonKind::kNumber || value.as_int64()) return false;
-  std::string_view digits = value.text().substr(0, value.text().find_first_of("eE"));
-  digits.remove_prefix(std::min(digits.find_first_not_of("-0."), digits.size()));
-  const double size = std::abs(number_of(value.text()));
-  const bool is_moderate = size >= 1e-7 && size < 1e15;
-  return !digits.empty() && (std::ssize(digits) - std::ranges::count(digits, '.') > kExactDigits || !is_moderate);
+  const auto number = values::split_number(value.text());
+  if (!number || number->count == 0) return false;
+  const std::int64_t whole = number->whole_digits();
+  return whole + std::max<std::int64_t>(number->written_scale, 0) > kExactDigits || kExactDigits - whole > kExactPowerOfTen;
 }
 
 std::string json_of(JsonValue value) {
@@ -116,9 +117,11 @@ std::string RowForm::value_of(JsonValue member) const {
   std::string value = document_value(member, &table_);
   if (column->type.kind == TypeKind::kJson && !value.starts_with('{') && !value.starts_with('[')) return json_of(member);
   // Trailing zeros would make the number inexact.
-  if (column->type.kind == TypeKind::kDecimal && value.find('.') != std::string::npos && value.find_first_of("\"eE") == std::string::npos) {
-    value.erase(value.find_last_not_of('0') + 1);
-    if (value.ends_with('.')) value.pop_back();
+  const auto number = column->type.kind == TypeKind::kDecimal ? values::split_number(value) : std::nullopt;
+  if (number && !number->written_exponent) {
+    std::string trimmed;
+    values::append_rounded(*number, std::max<std::int64_t>(number->scale(), 0), trimmed);
+    return trimmed;
   }
   return value;
 }
