@@ -120,7 +120,9 @@ ExitCode Console::report(const Error& error) const {
       fmt::print(stderr, "  {}: {}\n", std::string_view(field.key()),
                  clean_text(std::string_view(field.value().as_string()), kShownBytesMax));
     }
-    if (!shown.hint.empty() && !is_generic_hint(shown.hint)) fmt::print(stderr, "  {}\n", printable(shown.hint));
+    // That code's explanation names flags which the error's own hint may rule out.
+    const bool is_superseded = shown.code == "copy.not_empty" && shown.context.contains("hint");
+    if (!shown.hint.empty() && !is_generic_hint(shown.hint) && !is_superseded) fmt::print(stderr, "  {}\n", printable(shown.hint));
   }
   return exit_code_of(error);
 }

@@ -32,7 +32,9 @@ class Schemes(CopyCase):
         self.assertEqual([path for path in (self.root / directory).rglob("*") if path.is_file() and b"sesame" in path.read_bytes()], [])
 
     def test_a_sink_that_cannot_count_only_appends(self):
-        self.assertRegex(self.refusal("orders.csv", URL), r"(?s)may already have rows.*Pass --append")
+        refusal = self.refusal("orders.csv", URL)
+        self.assertRegex(refusal, r"(?s)may already have rows.*Pass --append")
+        self.assertNotIn("Pass --replace", refusal)
         self.assertIn("cannot empty a table", self.refusal("orders.csv", URL, "--replace", code=2))
         self.assertEqual(self.rows(), [])
         self.copy("orders.csv", "books://${env%3AHOME}:open%2F${sesame}@[::1]/my%20%22shop", "--append", "--table", "50%25 off")
