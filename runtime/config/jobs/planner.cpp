@@ -234,6 +234,12 @@ json::object starting_source_file(const JobSpec& job) {
   return starting_file(job.source, std::move(stream), job.unique_name + job.source.unique_suffix);
 }
 
+// Such a sink takes the source's rows as objects, but a repeated row still replaces its point.
+bool stores_points(const JobMember& source, const JobMember& sink) {
+  const auto offer = source.declaration.offers.find("points");
+  return offer != source.declaration.offers.end() && std::ranges::count(offer->second.sinks, sink.connector.id) > 0;
+}
+
 PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {
   json::object stream{{"stream", job.topic.stream}};
   if (routes_tables) {
@@ -253,7 +259,8 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
     file["ordering"] = "none";
   }
   merge_patch(file, terms.file);
-  return {.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && terms.kind < RecordKind::kRows};
+  const bool uses_keys = terms.kind >= RecordKind::kRows || stores_points(job.source, sink);
+  return {.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
 }
 
 // A sink that names its tables after their topics would merge them all if the source writes one topic.

@@ -168,6 +168,8 @@ class Init(unittest.TestCase):
     def test_a_sink_without_keys_is_called_a_log(self):
         self.assertIn("Note: file_sink writes a log, not a table", self.init("postgres", "file", "--dir", "log"))
         self.assertNotIn("Note:", self.init("postgres", "postgres", "--dir", "table"))
+        self.assertNotIn("Note:", self.init("influxdb", "influxdb", "--dir", "points"))
+        self.assertIn("Note: influxdb_sink writes a log", self.init("postgres", "influxdb", "--dir", "rows"))
 
     def test_a_pair_that_cannot_work_is_refused_with_the_reason(self):
         self.assertIn("`postgres_cdc_source` produces change events, but `influxdb_sink` accepts only JSON objects",
