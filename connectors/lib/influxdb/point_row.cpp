@@ -1,17 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/influxdb/point_row.hpp"
 
-#include <cstdint>
-
 #include <fmt/format.h>
 
 #include <sluice/paging/bookmark.hpp>
 
 namespace sluice::influxdb {
 
-std::string series_id(const TagSet& tags) {
+std::string series_id(std::string_view measurement, const TagSet& tags, std::uint64_t ordinal) {
   const auto digest_from = [&](std::string_view seed) {
-    std::uint64_t digest = extend_digest(0, seed);
+    std::uint64_t digest = extend_digest(extend_digest(ordinal, seed), measurement);
     for (const auto& [name, value] : tags) digest = extend_digest(extend_digest(digest, name), value);
     return digest;
   };

@@ -53,8 +53,9 @@ Offsets CountedSource::plan(Offsets stored) {
     next.insert({{"from " + number, from}, {"to " + number, to}});
   };
   // A running job reads a future value when it is due. A one-off job cannot wait, and repeats these values only if they may have changed.
-  const std::int64_t ahead = context().is_one_off() ? count_range(top, kTimeMax) : 0;
-  const bool is_ahead_read = stored["ahead"] > 0 && stored["ahead from"] >= top && (!context().is_one_off() || ahead == stored["ahead"]);
+  const bool reads_ahead = context().is_one_off() && (options_.has_keys || !stored.contains("top"));
+  const std::int64_t ahead = reads_ahead ? count_range(top, kTimeMax) : 0;
+  const bool is_ahead_read = stored["ahead"] > 0 && stored["ahead from"] >= top && (!reads_ahead || ahead == stored["ahead"]);
   bool repeats = stored["ahead"] > 0 && !is_ahead_read;
   if (is_ahead_read) {
     next.insert({{"ahead", stored["ahead"]}, {"ahead from", stored["ahead from"]}});

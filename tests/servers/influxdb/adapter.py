@@ -42,7 +42,8 @@ class Server(server.Server):
 
     def write(self, database, lines):
         path = self.directory / f"{database}.lines"
-        path.write_text(f"# DML\n# CONTEXT-DATABASE: {database}\n" + "".join(f"{line}\n" for line in lines), encoding="utf-8")
+        text = f"# DML\n# CONTEXT-DATABASE: {database}\n" + "".join(f"{line}\n" for line in lines)
+        path.write_text(text, encoding="utf-8", errors="surrogateescape")
         self.influx("-import", "-path", path)
 
     def influx(self, *arguments):

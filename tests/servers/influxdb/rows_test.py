@@ -77,7 +77,7 @@ class IntoPostgres(Job):
     def test_the_id_of_a_series_never_changes(self) -> None:
         self.write("m,host=a,disk=1 v=1 1")
         self.drain(self.sink)
-        self.assertEqual(self.sql("SELECT _series FROM m"), ["74e805a9a7c762aecd0e62c05fbae0c1"])
+        self.assertEqual(self.sql("SELECT _series FROM m"), ["fed01a67d3891e2d221f12892e8e9141"])
 
     def test_a_field_may_change_its_type(self) -> None:
         self.write('m state="on" 1', f"m price=10i,state=1i {self.recently - 2 * WEEK}")
@@ -90,6 +90,26 @@ class IntoPostgres(Job):
         self.write('m host="field",_series="own" 1', f"m,host=a v=1 {WEEK}", f"m,host=b v=2 {WEEK}")
         self.drain(self.sink)
         self.assertCountEqual(self.sql("SELECT host, host_1, _series_1, v FROM m"), ["field||own|", "|a||1", "|b||2"])
+
+    def test_two_measurements_can_share_a_table(self) -> None:
+        self.write("m,host=a v=1 1", "other,host=a v=2 1")
+        sink = self.sink + 'table = "m"\n'
+        self.daemon.deploy("other", "edition = 4\n" + self.source.replace('measurement = "m"', 'measurement = "other"') + sink)
+        self.drain(sink)
+        self.assertEqual(self.sql("SELECT v FROM m ORDER BY v"), ["1", "2"])
+
+    def test_tags_that_differ_only_in_invalid_utf_8_stay_apart(self) -> None:
+        self.write(f"m,name=M\udcfcller v=1 {self.recently}", f"m,name=M\udcf6ller v=2 {self.recently}")
+        self.drain(self.sink)
+        self.write(f"m,name=late v=4 {self.recently}")
+        self.drain(self.sink)
+        self.assertEqual(self.sql("SELECT v FROM m ORDER BY v"), ["1", "2", "4"])
+
+    def test_edition_3_does_not_repeat_a_growing_forecast(self) -> None:
+        for weeks in (1, 2):
+            self.write(f"m v={weeks} {self.recently + weeks * WEEK}")
+            self.drain(self.sink, edition=3)
+        self.assertEqual(self.sql("SELECT v::int FROM m"), ["1"])
 
     def test_edition_3_keeps_its_columns_and_warns_once_it_repeats_a_point(self) -> None:
         for age in (0, 60):
@@ -121,6 +141,11 @@ class IntoInfluxdb(Job):
         self.write(f"m,host=late,rack=1 added=1i {self.recently + 1}")
         self.drain(self.sink)
         self.assert_copied()
+
+    def test_a_copy_in_another_measurement_gets_no_added_tag(self) -> None:
+        self.write("m,host=a v=1 1")
+        self.drain(self.sink + 'measurement = "renamed"\n')
+        self.assertEqual(self.query(self.copy, "SHOW SERIES")[0]["values"], [["renamed,host=a"]])
 
     def test_series_stay_apart_if_a_step_removes_their_tag(self) -> None:
         self.write(*(f"m,host=h{n} v=1 1" for n in range(5)))

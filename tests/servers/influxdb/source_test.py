@@ -63,10 +63,10 @@ class Source(polling_source.PollingCase):
     def test_a_one_off_run_reads_future_points_again_only_if_they_change(self):
         self.write(f"m id={n}i {ago(-3600 * 10**n)}" for n in range(4))
         for _ in range(2):
-            self.drain(page_size=2)
+            self.drain(page_size=2, rows=True)
         self.assertEqual(self.ids(), [0, 1, 2, 3])
         self.write([f"m id=4i {ago(-7200)}"])
-        self.drain()
+        self.drain(rows=True)
         self.assertEqual(set(self.ids()), {0, 1, 2, 3, 4})
 
     def test_a_one_off_run_warns_of_a_misspelt_measurement(self):

@@ -10,6 +10,7 @@ bool SourcePoint::begin(const Record& record, bool has_time) {
   series_ = {};
   nanos_ = 0;
   const std::string_view header = header_or_empty(record, influxdb::kTagsHeader);
+  measurement_ = header_or_empty(record, influxdb::kMeasurementHeader);
   is_row_ = has_time && !header.empty();
   schema_ = is_row_ ? schemas_.read(record) : nullptr;
   if (is_row_ && header != header_) {
@@ -51,7 +52,7 @@ std::int64_t SourcePoint::add_nanos(std::int64_t time) const {
 
 void SourcePoint::append_tags(std::string& out) const {
   for (const auto& [name, value] : tags_) append_tag(name, value, out);
-  if (!series_.empty() && series_ != influxdb::series_id(tags_)) append_tag("sluice_series", series_, out);
+  if (!series_.empty() && series_ != influxdb::series_id(measurement_, tags_)) append_tag("sluice_series", series_, out);
 }
 
 }  // namespace sluice::influxdb_sink

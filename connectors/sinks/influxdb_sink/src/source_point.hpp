@@ -37,6 +37,7 @@ class SourcePoint {
   bool is_row_ = false;
   const TableSchema* schema_ = nullptr;
   influxdb::TagSet tags_;
+  std::string_view measurement_;
   std::string_view series_;
   std::int64_t nanos_ = 0;
 };

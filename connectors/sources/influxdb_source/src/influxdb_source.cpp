@@ -82,7 +82,8 @@ class InfluxdbSource final : public CountedSource {
       : CountedSource(context, {.poll_interval = settings.poll_interval,
                                 .delay = settings.delay,
                                 .lookback = settings.lookback,
-                                .backfill_code = "influxdb.backfill"}),
+                                .backfill_code = "influxdb.backfill",
+                                .has_keys = settings.rows}),
         settings_(settings),
         api_(settings, settings.database, context),
         from_(" FROM " + (settings.retention_policy.empty() ? "" : identifier(settings.retention_policy) + '.') +
@@ -195,8 +196,9 @@ class InfluxdbSource final : public CountedSource {
     const std::int64_t end = rows.size() < limit ? to : time_of(rows.back());
     if (!rows.empty() && time_of(rows.front()) == end) return read_page(from, to, 2 * limit);
     std::vector<Item> items;
+    PointFormat::KeyCounts keys;
     for (const JsonValue row : rows) {
-      if (const std::int64_t time = time_of(row); time < end) items.push_back(format_.item_of(series["columns"], row, time));
+      if (const std::int64_t time = time_of(row); time < end) items.push_back(format_.item_of(series["columns"], row, time, keys));
     }
     from = end;
     return items;

@@ -37,10 +37,10 @@ void write_key(std::int64_t time, std::string_view series, JsonWriter& json) {
 
 }  // namespace
 
-PointFormat::PointFormat(const std::string& measurement, MeasurementSchema schema, bool is_keyed)
-    : schema_(std::move(schema)), is_keyed_(is_keyed) {
+PointFormat::PointFormat(std::string measurement, MeasurementSchema schema, bool is_keyed)
+    : measurement_(std::move(measurement)), schema_(std::move(schema)), is_keyed_(is_keyed) {
   select_columns();
-  if (is_keyed_) describe(measurement);
+  if (is_keyed_) describe();
 }
 
 // The key's columns keep their names, and a field keeps its name before a tag does.
@@ -74,8 +74,8 @@ void PointFormat::select_columns() {
     columns_.emplace(tag, Column{.member = member_name(tag, /*is_tag=*/true), .type = {.kind = TypeKind::kString}, .is_tag = true});
 }
 
-void PointFormat::describe(const std::string& measurement) {
-  TableSchema table{.name = measurement,
+void PointFormat::describe() {
+  TableSchema table{.name = measurement_,
                     .columns = {{.name = std::string(kTimeColumn), .type = {.kind = TypeKind::kTimestampTz, .scale = 6}, .key = true},
                                 {.name = std::string(kNanosColumn), .type = {.kind = TypeKind::kInt16}, .key = true},
                                 {.name = std::string(kSeriesColumn), .type = {.kind = TypeKind::kString, .precision = 32}, .key = true}}};
@@ -87,7 +87,9 @@ void PointFormat::describe(const std::string& measurement) {
     if (table.find(column.member) == nullptr) table.columns.push_back({.name = column.member, .type = column.type});
   }
   json.end_object();
-  headers_ = {{std::string(cdc::kTableSchemaHeader), format_table_schema(table)}, {std::string(influxdb::kTagsHeader), tags}};
+  headers_ = {{std::string(cdc::kTableSchemaHeader), format_table_schema(table)},
+              {std::string(influxdb::kTagsHeader), tags},
+              {std::string(influxdb::kMeasurementHeader), measurement_}};
 }
 
 MeasurementSchema::Names PointFormat::unknown_columns(JsonValue columns) const {
@@ -122,14 +124,21 @@ std::vector<PointFormat::Member> PointFormat::members_of(JsonValue columns, Json
   return members;
 }
 
-Item PointFormat::item_of(JsonValue columns, JsonValue row, std::int64_t time) const {
+// The server sends U+FFFD for each invalid byte, so two series can seem to have the same tags. A result has all points of a time.
+std::string PointFormat::series_id(const influxdb::TagSet& tags, std::int64_t time, KeyCounts& keys) const {
+  std::string id = influxdb::series_id(measurement_, tags);
+  if (std::ranges::none_of(tags, [](const auto& tag) { return tag.second.find("\uFFFD") != std::string_view::npos; })) return id;
+  return influxdb::series_id(measurement_, tags, keys[{time, id}]++);
+}
+
+Item PointFormat::item_of(JsonValue columns, JsonValue row, std::int64_t time, KeyCounts& keys) const {
   influxdb::TagSet tags;
   const std::vector<Member> members = members_of(columns, row, tags);
   Item item{.format = Format::kJson, .event_time_us = time / 1000, .headers = headers_};
   JsonWriter json(item.payload);
   json.begin_object();
   if (is_keyed_) {
-    const std::string series = influxdb::series_id(tags);
+    const std::string series = series_id(tags, time, keys);
     JsonWriter key(item.key.emplace());
     write_key(time, series, key.begin_object());
     key.end_object();

@@ -30,9 +30,12 @@ struct MeasurementSchema {
 
 class PointFormat {
  public:
+  // How many points of one result have had each time and series id. Only tags with U+FFFD are counted.
+  using KeyCounts = std::map<std::pair<std::int64_t, std::string>, std::uint64_t>;
+
   PointFormat() = default;
   // With `is_keyed`, a record is a row of connectors/lib/influxdb/point_row.hpp, and otherwise a plain object.
-  PointFormat(const std::string& measurement, MeasurementSchema schema, bool is_keyed);
+  PointFormat(std::string measurement, MeasurementSchema schema, bool is_keyed);
 
   [[nodiscard]] const MeasurementSchema& schema() const { return schema_; }
   // The statement up to FROM.
@@ -40,7 +43,7 @@ class PointFormat {
   // The columns of a result that a keyed row cannot hold, because the schema lacks them.
   [[nodiscard]] MeasurementSchema::Names unknown_columns(JsonValue columns) const;
   // `time` is that of the row, in nanoseconds.
-  [[nodiscard]] Item item_of(JsonValue columns, JsonValue row, std::int64_t time) const;
+  [[nodiscard]] Item item_of(JsonValue columns, JsonValue row, std::int64_t time, KeyCounts& keys) const;
 
  private:
   // What a column of the result holds.
@@ -59,9 +62,11 @@ class PointFormat {
 
   [[nodiscard]] std::string member_name(std::string name, bool is_tag) const;
   void select_columns();
-  void describe(const std::string& measurement);
+  void describe();
+  [[nodiscard]] std::string series_id(const influxdb::TagSet& tags, std::int64_t time, KeyCounts& keys) const;
   [[nodiscard]] std::vector<Member> members_of(JsonValue columns, JsonValue row, influxdb::TagSet& tags) const;
 
+  std::string measurement_;
   MeasurementSchema schema_;
   bool is_keyed_ = false;
   std::string select_;

@@ -33,6 +33,8 @@ class CountedSource : public PagedSource {
     Duration lookback;  // how long after `delay` a late value is still read, at most kLookbackMax
     // A literal: the code of the warnings. Their hints name the settings `since`, `lookback` and `timeout`.
     const char* backfill_code;
+    // Whether a repeated item replaces the earlier one. If not, only the first run of a one-off job reads future values.
+    bool has_keys = false;
   };
   // The keys are the starts of the windows, which are multiples of kWindow.
   using WindowCounts = std::map<std::int64_t, std::int64_t, std::greater<>>;
