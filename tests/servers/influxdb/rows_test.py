@@ -153,6 +153,11 @@ class IntoInfluxdb(Job):
         self.assertEqual(self.query(self.copy, "SELECT sum(v) FROM m")[0]["values"], [[0, 5]])
         self.assertEqual(self.query(self.copy, "SHOW TAG KEYS")[0]["values"], [["sluice_series"]])
 
+    def test_series_stay_apart_if_a_step_also_removes_their_id(self) -> None:
+        self.write(*(f"m,host=h{n} v=1 1" for n in range(5)))
+        self.drain(self.sink, steps='transforms = [{ type = "delete_fields", fields = ["host", "_series"] }]')
+        self.assertEqual(self.query(self.copy, "SELECT sum(v) FROM m")[0]["values"], [[0, 5]])
+
     def test_edition_3_warns_if_it_merges_series(self) -> None:
         self.write(*(f"m,host=h{n} v=1 1" for n in range(5)))
         self.drain(self.sink.replace("\n", '\ntime_field = "time"\n', 1), edition=3, warning="records that differ in host")

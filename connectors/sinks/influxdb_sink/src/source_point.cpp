@@ -4,14 +4,26 @@
 #include <algorithm>
 
 namespace sluice::influxdb_sink {
+namespace {
+
+// Empty if a transform has replaced the key.
+std::string_view series_in_key(std::string_view key) {
+  constexpr std::string_view kMember = R"("_series":")";
+  const std::size_t at = key.find(kMember);
+  if (at == std::string_view::npos) return {};
+  key.remove_prefix(at + kMember.size());
+  return key.substr(0, key.find('"'));
+}
+
+}  // namespace
 
 bool SourcePoint::begin(const Record& record, bool has_time) {
   tags_.clear();
-  series_ = {};
   nanos_ = 0;
   const std::string_view header = header_or_empty(record, influxdb::kTagsHeader);
   measurement_ = header_or_empty(record, influxdb::kMeasurementHeader);
   is_row_ = has_time && !header.empty();
+  series_ = is_row_ ? series_in_key(record.key_or_empty()) : "";  // a transform may have removed the column
   schema_ = is_row_ ? schemas_.read(record) : nullptr;
   if (is_row_ && header != header_) {
     JsonDocument document;
