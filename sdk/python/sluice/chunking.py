@@ -5,7 +5,7 @@ import time
 from collections.abc import Sequence
 
 from ._bug_search import BugSearch
-from ._hooks import is_hook
+from ._hooks import ends_with_call, is_hook
 from .connector import S, Sink
 from .errors import LIBRARY_ERROR, ConnectorError, RecordError, SluiceError, classify
 from .exact_json import JsonValueError
@@ -26,10 +26,13 @@ class ChunkedSink(Sink[S]):
     chunk_bytes = 1 << 20
     # True: an HTTP library's exception for a status such as 400, 413 or 422 counts as a RecordError. Every request in `push` must carry records.
     http_errors_reject_records = False
-    # True: `push` only checks and buffers the records, and `flush` makes them durable. A sink that defines `flush` need not say so.
+    # True: `push` only checks and buffers the records, and `flush` makes them durable. A sink that defines `flush` need not say so,
+    # unless `push` always ends by calling it.
     buffers = False
     __half = 0  # records of the next chunk, if an error has interrupted the halving
     __return_by = 0.0
+    __has_pushed = False
+    __has_lost_connection = False  # in the last push
     __searches: dict[Partition, BugSearch] | None = None
 
     @abc.abstractmethod
@@ -38,7 +41,7 @@ class ChunkedSink(Sink[S]):
 
     def write(self, batch: Batch, result: WriteResult) -> None:
         self.__return_by = time.monotonic() + _WRITE_SECONDS
-        self.__buffers = self.buffers or (type(self).flush is not Sink.flush and is_hook(type(self), "flush"))
+        self.__buffers = self.buffers or (type(self).flush is not Sink.flush and is_hook(type(self), "flush") and not ends_with_call(type(self), "push", "flush"))
         self.__searches = self.__searches or {}
         if batch.partition not in self.__searches:
             self.__searches[batch.partition] = BugSearch(self.context, batch.partition)
@@ -56,7 +59,9 @@ class ChunkedSink(Sink[S]):
             self._deliver(batch, self._cut(batch, end), result)
 
     def __flush_earlier(self, result: WriteResult) -> None:
-        """The daemon does not flush a sink that has failed."""
+        """The daemon does not flush a sink that has failed. Like the daemon, this never flushes an empty buffer."""
+        if not self.__buffers or not self.__has_pushed or result.durable_next >= result.accepted_next:
+            return
         try:
             self.flush()
         except SluiceError as error:
@@ -91,8 +96,9 @@ class ChunkedSink(Sink[S]):
         begin = result.accepted
         first = batch.records[begin].offset
         is_suspect = self.__search.suspects_at(first) is not None
-        if is_suspect and self.__buffers:
+        if is_suspect:
             self.__flush_earlier(result)
+        follows_outage, self.__has_lost_connection = self.__has_lost_connection, False
         try:
             self.__push(batch, batch.records[begin:end])
         except RecordError:
@@ -101,19 +107,24 @@ class ChunkedSink(Sink[S]):
             self.__half = 0 if middle == end else middle - begin
             if middle == end:
                 raise
-        except (SluiceError, MemoryError):
+        except MemoryError:
             raise
         except Exception as raised:
-            if (error := classify(raised, "write")).code != "plugin.exception":
+            error = classify(raised, "write")
+            self.__has_lost_connection = isinstance(error, ConnectorError) and not error.retry_after and error.http_status in (0, 401)
+            # A client may raise anything on a closed connection, so the daemon first tries a new instance.
+            if error is raised or error.code != "plugin.exception" or follows_outage:
                 raise
             if self._cut(batch, begin + 1) == end and (is_suspect or not self.__buffers):
                 raise self.__search.stop_at(first, raised, error.hint) from raised
             raise self.__search.narrow(first, batch.records[end - 1].offset, end - begin, raised) from raised
         else:
-            self.__half = 0
+            self.__half, self.__has_pushed = 0, True
             (result.accept_until if self.__buffers else result.deliver_until)(end)
-            self.__search.reach(result.accepted_next)
             self.context.counter("delivered_records_total").add(end - begin)
+            if (cleared := self.__search.reach(result.accepted_next)) and is_suspect:
+                self.__flush_earlier(result)
+                raise self.__search.stop_after(cleared)
             return
         self._deliver(batch, middle, result)
         self._deliver(batch, end, result)

@@ -12,7 +12,7 @@ import typing
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Generic, TypeVar
 
-from ._hooks import calls_itself, is_hook
+from ._hooks import always_calls, calls_itself, is_hook
 from .blocks import BlockBatch, BlockResult
 from .context import Context
 from .errors import FatalError
@@ -89,7 +89,7 @@ class Connector(abc.ABC, Generic[S]):
 
         if not calls_itself(type(self), "connect"):
             check_with_setting(self.context, self.settings, connect)
-        elif getattr(type(self), "open", None) is Sink.open:
+        elif getattr(type(self), "open", None) is Sink.open and not any(always_calls(type(self), each, "connect") for each in ("__init__", "assign", "write", "push")):
             check_with_setting(self.context, self.settings, connect_early)
 
 
@@ -146,7 +146,7 @@ class Sink(Connector[S]):
 
     def takes_blocks(self) -> bool:
         """Asked after `open`. If it is true, the rows that the log holds as blocks go to `write_blocks` first. By default, a sink that defines it takes them."""
-        return type(self).write_blocks is not Sink.write_blocks
+        return type(self).write_blocks is not Sink.write_blocks and not calls_itself(type(self), "write_blocks")
 
     def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
         """The rows that it does not accept come to `write` as records, also after a raised record error."""

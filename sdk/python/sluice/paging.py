@@ -87,7 +87,8 @@ class PagedSource(Source[S]):
             check_with_setting(self.context, self.settings, self.__request_first_page)
 
     def __request_first_page(self) -> None:
-        if type(self).poll is PagedSource.poll:  # an override may prepare each `fetch`
+        # An override of `poll` may prepare each `fetch`. With `drains`, the page that `sluice doctor` discards would be lost.
+        if type(self).poll is PagedSource.poll and getattr(self, "drains", False) is not True:
             self.__probe.run(self.__new_reader().request_page)
 
     def __new_reader(self) -> Reader:

@@ -33,6 +33,8 @@ class Shop(sluice.ChunkedSink[Keys]):
             raise sluice.ConnectorError("shop.refused", "too many requests", http_status=429)
         if bad and self.settings.fails == "login":
             raise sluice.ConnectorError("shop.refused", "wrong token", http_status=401)
+        if bad and self.settings.fails == "bug":
+            raise KeyError("price")
         if bad and self.settings.fails == "crash":
             os._exit(9)
         if bad and self.settings.fails == "size" and len(rows) == 1:
@@ -90,6 +92,13 @@ class Unblock(unittest.TestCase):
         self.daemon.write("fixed", "")
         self.daemon.cli("dlq", "retry", "items_sink")
         self.await_output([0, 1, 2, 3, 4, 6, 7, 8, 5])
+
+    def test_a_bug_in_a_python_sink(self):
+        self.start("bug")
+        wait_for(lambda: "sluice connector unblock JOB" in self.daemon.cli("why", "items_sink"), "the end of the sink's own search")
+        self.assertRegex(self.daemon.cli("why", "items_sink"), r"at offset 5 of items/items partition 0:\s+KeyError")
+        self.assert_only_five_is_a_dead_letter("plugin.exception")
+        self.assertNotIn("plugin.exception", [each["code"] for each in self.daemon.status("items_sink")["conditions"]])
 
     def test_a_refusal_that_looks_like_an_outage(self):
         self.start("outage", name="in.csv")

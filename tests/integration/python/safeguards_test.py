@@ -118,6 +118,33 @@ class Connect(unittest.TestCase):
         start(Chunked, connect=property(lambda _: self.fail("read")))
         start(Chunked, connect=lambda self: self.topic, push=push).write([sluice.Record("a")])
 
+    def test_a_sink_that_connects_for_each_push_gets_no_further_connection(self):
+        calls = []
+
+        def push(self, batch, records):
+            with self.connect():
+                calls.append("push")
+
+        start(Chunked, connect=lambda _: contextlib.nullcontext(calls.append("connect")), push=push).write([sluice.Record("a")])
+        self.assertEqual(calls, ["connect", "push"])
+
+    def test_a_connect_that_open_reaches_through_super_runs_once(self):
+        calls = []
+
+        class Base(Chunked):
+            def connect(self):
+                calls.append("connect")
+
+        class Shop(Base):
+            def open(self):
+                super().connect()
+
+        start(Shop)
+        self.assertEqual(calls, ["connect"])
+
+    def test_the_check_takes_no_page_from_a_source_that_drains(self):
+        start(Paged, drains=True, fetch=lambda *_: self.fail("probed"))
+
     def test_a_source_may_prepare_fetch_after_the_open_of_its_base(self):
         def open_source(self, state):
             Paged.open(self, state)
@@ -180,6 +207,49 @@ class Methods(WithFolder):
         driver.write([sluice.Record("a")])
         self.assertEqual(driver.committed, 1)
 
+    def test_a_flush_that_ends_every_push_is_not_repeated(self):
+        def push(self, batch, records):
+            self.rows = records
+            self.flush()
+            self.context.log.debug("sent")
+
+        driver = start(Chunked, push=push, flush=lambda _: None)
+        driver.write([sluice.Record("a")])
+        self.assertEqual(driver.committed, 1)  # so the daemon has nothing to flush
+
+    def test_a_push_that_may_leave_records_after_its_flush_buffers(self):
+        def when_full(self, batch, records):
+            if len(records) > 9:
+                self.flush()
+
+        def unless_short(self, batch, records):
+            if len(records) < 9:
+                return
+            self.flush()
+
+        def beforehand(self, batch, records):
+            self.flush()
+            self.rows = records
+
+        for push in when_full, unless_short, beforehand:
+            driver = start(Chunked, push=push, flush=lambda _: None)
+            driver.write([sluice.Record("a")])
+            self.assertEqual(driver.committed, 0, push.__name__)
+
+    def test_a_helper_is_recognised_behind_a_decorator(self):
+        code, output = self.sluice("""
+            def logged(method):
+                return lambda *arguments: method(*arguments)
+            class Shop(sluice.ChunkedSink):
+                @logged
+                def push(sink, batch, records): sink.flush(records)
+                def flush(self, rows): pass
+            """, "plugin", "inspect", "./shop.py")
+        self.assertEqual(code, 0, output)
+
+    def test_a_helper_named_write_blocks_gets_no_blocks(self):
+        self.assertFalse(start(Chunked, push=lambda self, batch, records: self.write_blocks(records), write_blocks=lambda *_: None).sink.takes_blocks())
+
     def test_disconnect_and_write_blocks_need_no_second_declaration(self):
         calls = []
         with start(Chunked, disconnect=lambda self: calls.append("disconnect"), write_blocks=lambda *_: None) as driver:
@@ -214,6 +284,7 @@ class Bugs(WithFolder):
                     flush(self, stored)
 
             def flush(self, stored=stored):
+                assert self.held, "the daemon never flushes an empty buffer"
                 stored += self.held
                 self.held = []
 
@@ -236,16 +307,28 @@ class Bugs(WithFolder):
             self.assertRaises(sluice.SluiceError, driver.write)
             self.assertEqual(sizes, [4, 4])
 
-    def test_the_search_ends_if_no_record_is_the_cause(self):
-        failures = [KeyError()]
+    def test_a_bug_that_no_single_record_causes_stops_the_sink(self):
+        for members in {}, {"flush": lambda _: None}:
+            driver = start(Chunked, push=lambda self, batch, records: {1: None}[len(records)], chunk_records=4, **members)
+            with self.assertRaisesRegex(sluice.FatalError, "KeyError at the offsets 0 to 3 .* smaller chunks"):
+                driver.write(map(sluice.Record, "abcdefgh"))
+            self.assertEqual((driver.committed, driver.context.lasting_conditions), (4, {}))
 
-        def push(*_):
-            if failures:
-                raise failures.pop()
-
-        driver = start(Chunked, push=push)
-        driver.write(map(sluice.Record, "abcd"))
-        self.assertEqual((driver.committed, driver.context.lasting_conditions), (4, {}))
+    def test_a_bug_on_a_closed_connection_only_replaces_the_sink(self):
+        (self.folder / "in.log").write_text("1\n2\n3\n")
+        (self.folder / "job.toml").write_text('edition = 4\n[source]\nplugin = "file_source"\npaths = ["in.log"]\n[sink]\nplugin = "./shop.py"\n')
+        code, output = self.sluice(f"""
+            import pathlib
+            class Shop(sluice.ChunkedSink):
+                client = []
+                def push(self, batch, records):
+                    if not (failed := pathlib.Path("{self.folder}/failed")).exists():
+                        failed.touch()
+                        self.client = None
+                        raise ConnectionResetError
+                    self.client.extend(records)
+            """, "run", "job.toml", "--until-drained")
+        self.assertTrue(code == 0 and "3 delivered, 0 dead letters" in output, output)
 
     def test_the_daemon_stops_a_sink_with_an_open_transaction_at_the_record(self):
         (self.folder / "in.log").write_text("".join("{}\n" if n == 42 else f'{{"id": {n}}}\n' for n in range(60)))
