@@ -20,6 +20,10 @@ from sluice.mirror.plain import plain_name
 __version__ = sluice.__version__
 SLUICE_CODES = [sluice.Code("delta.schema_changed", sluice.CodeKind.CONFLICT, "Another writer gave a column a different type. Restart the sink.")]
 OWN_TYPE = b"Type chosen by Sluice"  # the comment of a column that the sink may widen
+# With its defaults, delta-rs would need more than the process's memory limit to rewrite a large table.
+SCAN_OPTIONS = {"datafusion.execution.target_partitions": "1", "datafusion.execution.batch_size": "1024"}
+ROW_GROUP_BYTES = 16 << 20
+FILE_BYTES = 32 << 20
 
 
 class S3Settings(sluice.Settings):
@@ -109,7 +113,12 @@ class Table:
     def scan(self, columns: list[str]) -> Iterator[Any]:
         import pyarrow
 
-        return self.with_progress(pyarrow.RecordBatchReader.from_stream(self.stored.scan(columns)))
+        return self.with_progress(pyarrow.RecordBatchReader.from_stream(self.stored.scan(columns, session_config=SCAN_OPTIONS)))
+
+    def may_rewrite(self) -> bool:
+        """delta-rs keeps a file of every partition in memory until it has written them all."""
+        metadata = self.stored.metadata()
+        return not metadata.partition_columns and metadata.configuration.get("delta.appendOnly", "").lower() != "true"
 
     def may_widen(self, name: str, arrow: Any) -> bool:
         from sluice.arrow_rows import holds
@@ -120,7 +129,7 @@ class Table:
         if name not in stored.names:
             return True
         is_own = (stored.field(name).metadata or {}).get(b"comment") == OWN_TYPE
-        if not is_own or self.stored.metadata().configuration.get("delta.appendOnly", "").lower() == "true" or (name, arrow) in self.refused:
+        if not is_own or not self.may_rewrite() or (name, arrow) in self.refused:
             return False
         if not holds(arrow, (batch[0] for batch in self.scan([name]))):
             self.refused.add((name, arrow))
@@ -185,13 +194,16 @@ class Table:
 
         # delta-rs cannot read a table while it writes one.
         with tempfile.TemporaryFile() as spool:
+            count = size = 1
             with pyarrow.ipc.new_stream(spool, schema, options=pyarrow.ipc.IpcWriteOptions(compression="zstd")) as writer:
                 for batch in self.scan(schema.names):
-                    writer.write_batch(cast_rows(batch, schema))
+                    writer.write_batch(cast := cast_rows(batch, schema))
+                    count, size = count + cast.num_rows, size + cast.nbytes
             spool.seek(0)
             rows = pyarrow.RecordBatchReader.from_batches(schema, self.with_progress(pyarrow.ipc.open_stream(spool)))
-            deltalake.write_deltalake(self.stored, rows, mode="overwrite", schema_mode="overwrite",
-                                      commit_properties=deltalake.CommitProperties(max_commit_retries=0))
+            layout = deltalake.WriterProperties(compression="SNAPPY", max_row_group_size=max(ROW_GROUP_BYTES * count // size, 1))
+            deltalake.write_deltalake(self.stored, rows, mode="overwrite", schema_mode="overwrite", target_file_size=FILE_BYTES,
+                                      writer_properties=layout, commit_properties=deltalake.CommitProperties(max_commit_retries=0))
         self.sync()
 
     def sync(self) -> None:
@@ -228,8 +240,9 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
     """
 
     def open(self) -> None:
-        # Arrow's own allocator and a thread per core would reserve more than the process's memory limit.
-        for name, value in ("ARROW_DEFAULT_MEMORY_POOL", "system"), ("TOKIO_WORKER_THREADS", "2"), ("OMP_NUM_THREADS", "2"):
+        # Arrow's own allocator, a thread per core and the queues of delta-rs would reserve more than the process's memory limit.
+        for name, value in (("ARROW_DEFAULT_MEMORY_POOL", "system"), ("TOKIO_WORKER_THREADS", "2"), ("OMP_NUM_THREADS", "2"),
+                            ("DELTARS_MAX_IN_FLIGHT_UPLOAD_BYTES", str(FILE_BYTES)), ("DELTARS_WRITER_BATCH_CHANNEL_SIZE", "2")):
             os.environ.setdefault(name, value)
         if self.settings.tls.ca_file:
             os.environ["SSL_CERT_FILE"] = str(self.settings.tls.ca_file)

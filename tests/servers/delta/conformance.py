@@ -75,6 +75,26 @@ class TestConformance(SinkConformance):
             driver.flush()
         assert self.stored() == [10, 19.99, 99]
 
+    def test_a_crash_between_the_rewrite_and_the_append_keeps_the_offsets(self, monkeypatch):
+        write = deltalake.write_deltalake
+
+        def crashes(table, *arguments, **options):
+            monkeypatch.undo()
+            write(table, *arguments, **options)
+            table.create_checkpoint()
+            raise OSError("killed")
+
+        with SinkDriver(DeltaSink, self.config()) as old, SinkDriver(DeltaSink, self.config()) as new:
+            old.write([Record({"n": 10})])
+            new.write([Record({"n": 10}), Record({"n": 19.99})])
+            old.flush()
+            monkeypatch.setattr(deltalake, "write_deltalake", crashes)
+            with pytest.raises(Exception, match="killed"):
+                new.flush()
+            assert self.stored() == [10]
+            new.flush()
+        assert self.stored() == [10, 19.99]
+
     @pytest.mark.parametrize("flushes", [False, True])
     @pytest.mark.parametrize(("first", "second", "expected"), [
         ((1, "int16"), (70_000, "int32"), [1, 70_000]),

@@ -19,7 +19,10 @@ columns = [pa.field("id", pa.int8(), False), ("city", pa.string()), ("at", pa.st
 deltalake.DeltaTable.create(sys.argv[1], pa.schema(columns), partition_by=["city"])"""
 CREATE_GENERATED = """import sys, deltalake, pyarrow as pa
 day = pa.field("day", pa.date32(), False, {"delta.generationExpression": "CAST(ts AS DATE)"})
-deltalake.DeltaTable.create(sys.argv[1], pa.schema([("ts", pa.timestamp("us", "UTC")), day, ("id", pa.int64())]), partition_by=["day"])"""
+deltalake.DeltaTable.create(sys.argv[1], pa.schema([("ts", pa.timestamp("us", "UTC")), day, ("id", pa.int64())]), partition_by=sys.argv[2:])"""
+ADD_300_MB = """import os, sys, deltalake, pyarrow as pa
+for _ in range(6):
+    deltalake.write_deltalake(sys.argv[1], pa.table({"price": [1] * 100_000, "text": [os.urandom(250).hex() for _ in range(100_000)]}), mode="append")"""
 APPEND_ONLY = 'import sys, deltalake; deltalake.DeltaTable(sys.argv[1]).alter.set_table_properties({"delta.appendOnly": "true"})'
 
 
@@ -87,6 +90,15 @@ class Sink(AppendingSinkCases, unittest.TestCase):
                                                                   "round(sum(price), 2) AS total, sum(late) AS late FROM t"),
                          [{"ids": 50_002, "names": 50_000, "total": 500_024.99, "late": 1.5}])
 
+    def test_a_large_table_is_rewritten_within_the_memory_limit(self):
+        table = self.daemon.root / "lake" / TABLE
+        self.job(url=None, s3=None, directory="../lake")
+        self.drain([{"price": 10, "text": "x"}])
+        run(PYTHON, "-c", ADD_300_MB, table)
+        self.drain([{"price": 0.5}])
+        self.assertNotIn("plugin.process_ended", self.daemon.log())
+        self.assertEqual(query(table, "SELECT count(text) AS texts, sum(price) AS total FROM t"), [{"texts": 600_001, "total": 600_010.5}])
+
     def test_a_column_follows_its_source_from_int_to_bigint(self):
         origin, source = self.from_postgres("id int PRIMARY KEY, tags text[], data bytea")
         origin.sql("INSERT INTO data VALUES (now(), 1, '{x}', 'ab')")
@@ -106,6 +118,16 @@ class Sink(AppendingSinkCases, unittest.TestCase):
         self.daemon.spawn("--until-drained").wait(180)
         self.assertIn("19.99 does not fit the column price", self.daemon.log())
         self.assertEqual(query(table, "FROM t ORDER BY price"), [{"price": 10}, {"price": 20}])
+
+    def test_a_table_partitioned_by_a_generated_column_is_filled_but_not_rewritten(self):
+        table = self.daemon.root / "table"
+        run(PYTHON, "-c", CREATE_GENERATED, table, "day")
+        self.job(url=table.as_uri(), s3=None, batching={"flush_interval": "100ms"})
+        self.drain([{"ts": "2026-03-25T10:00:00Z", "price": 10}])
+        self.append({"ts": "2026-03-26T10:00:00Z", "price": price} for price in (19.99, 20))
+        self.daemon.spawn("--until-drained").wait(180)
+        self.assertIn("19.99 does not fit the column price", self.daemon.log())
+        self.assertEqual(query(table, "SELECT day, price FROM t ORDER BY price"), [{"day": "2026-03-25", "price": 10}, {"day": "2026-03-26", "price": 20}])
 
     def test_the_table_computes_its_generated_columns(self):
         table = self.daemon.root / "table"
