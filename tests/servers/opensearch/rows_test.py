@@ -103,6 +103,32 @@ class Tables(Case):
         self.assertIn("value.replaced", self.drain(self.table, code=1))
         self.assertEqual(self.sql("SELECT _id, at = '2026-01-01 00:00Z', _sluice_original_at FROM docs ORDER BY 1").split(), ["a||soon", "b|t|"])
 
+    def test_dates_keep_their_fractions(self) -> None:
+        unused = {f"unused{number}": {"type": "date"} for number in range(100)}
+        self.call("PUT", "", {"mappings": {"properties": FIELDS | unused | {"bare": {"type": "date", "doc_values": False}}}})
+        self.put({"a": {"seen": 1700000000.5, "at": "2026-01-02T03:04:05.678901", "bare": 60000, "unused99": 120000}})
+        self.drain(self.table)
+        self.assertEqual(self.sql("SELECT seen = '2023-11-14 22:13:20.5Z', at = '2026-01-02 03:04:05.678901Z', "
+                                  "bare = '1970-01-01 00:01Z', unused99 = '1970-01-01 00:02Z' FROM docs"), "t|t|t|t")
+
+    def test_a_date_is_not_replaced_by_one_that_is_copied_to_its_field(self) -> None:
+        self.call("PUT", "", {"mappings": {"properties": {"start": {"type": "date", "copy_to": "stop"}, "stop": {"type": "date"}}}})
+        self.put({"a": {"start": "2001-01-01", "stop": "2002-01-01"}})
+        self.drain(self.table)
+        self.assertEqual(self.sql("SELECT stop > start + '360 days' FROM docs"), "t")
+
+    def test_a_date_that_another_index_maps_as_text_is_read(self) -> None:
+        self.put({"a": {"at": "2026/01/02"}}, "-1")
+        self.put({"b": {"at": "soon"}}, "-2")
+        self.drain(self.table, index=self.name + "-*")
+        self.assertEqual(self.sql("SELECT left(at, 10) FROM docs ORDER BY _id").split(), ["2026-01-02", "soon"])
+
+    def test_an_id_with_two_routings_is_reported(self) -> None:
+        self.call("PUT", "", {"settings": {"number_of_shards": 4}})
+        for routing in "abcdef":
+            self.put({"x": {"n": 1}}, routing=routing)
+        self.assertIn("has the ID x with several routings", self.drain(self.table, code=1))
+
     def test_indexes_with_different_mappings_share_their_columns(self) -> None:
         self.put({"a": {"zip": 10115, "old": True}}, "-1")
         self.put({"b": {"zip": "01067"}}, "-2")
@@ -150,6 +176,18 @@ class Indexes(Case):
         self.drain(self.index)
         self.assertEqual(self.found(), documents | {"a": {"city": "Bern"}})
 
+    def test_unmapped_members_of_an_object_may_have_any_type(self) -> None:
+        self.call("PUT", "", {"mappings": {"dynamic": False, "properties": FIELDS | {"extra": {"type": "object"}}}})
+        documents = {str(number): {"user": {"note": value}, "extra": {"note": value}} for number, value in enumerate(("x", {"y": 1}))}
+        self.put(documents)
+        self.drain(self.index)
+        self.assertEqual(self.found(), documents)
+
+    def test_the_weight_of_a_summary_is_kept(self) -> None:
+        self.put({"a": {"n": 1, "_doc_count": 3}})
+        self.drain(self.index)
+        self.assertEqual(self.found(), {"a": {"n": 1, "_doc_count": 3}})
+
     def test_a_strict_index_with_required_routing_accepts_the_documents(self) -> None:
         for suffix in "", "-copy":
             self.call("PUT", suffix, {"settings": {"number_of_shards": 4}, "mappings": {"dynamic": "strict", "_routing": {"required": True}, "properties": FIELDS}})
@@ -179,6 +217,11 @@ class Indexes(Case):
         self.put({"a": {"note": "x"}})
         self.assertIn("elasticsearch.mapping_not_copied", self.drain(self.index, code=1))
         self.assertEqual(self.found(), {"a": {"note": "x"}})
+
+    def test_indexes_that_map_a_field_differently_are_reported(self) -> None:
+        self.put({"a": {"order": {"price": 1}}}, "-in1")
+        self.put({"b": {"order": {"price": 1.5}}}, "-in2")
+        self.assertIn("the source's indexes map price as", self.drain(self.index, code=1, index=self.name + "-in*"))
 
     def test_edition_3_warns_that_it_drops_the_routing(self) -> None:
         self.put({"a": {"n": 1}}, routing="ann")

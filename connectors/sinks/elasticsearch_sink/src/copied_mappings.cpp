@@ -33,6 +33,21 @@ std::string missing_part(JsonValue wanted, JsonValue found) {
   return has_members ? part : "";
 }
 
+// Says where the mapping `wanted` differs from that of an earlier source index. `found` is the destination's mapping of the field.
+std::optional<std::string> find_conflict(JsonValue wanted, JsonValue found, const std::string& path, CopiedTypes& types) {
+  const std::string_view type = wanted["type"].text();
+  if (!type.empty() && type != "object") {
+    const std::string& first = types.try_emplace(path, type).first->second;
+    if (first != type && found["type"].text() == first)
+      return fmt::format("the source's indexes map {} as {} and as {}", wanted.key(), first, type);
+  }
+  for (const JsonValue member : wanted["properties"]) {
+    if (auto conflict = find_conflict(member, find_field(found, member.key()), fmt::format("{}.{}", path, member.key()), types))
+      return conflict;
+  }
+  return std::nullopt;
+}
+
 bool is_left_to_owner(JsonValue mapping) {
   return (mapping["dynamic"].exists() && mapping["dynamic"].text() != "true") || mapping["enabled"].as_bool() == false ||
          mapping["dynamic_templates"].exists();
@@ -41,7 +56,7 @@ bool is_left_to_owner(JsonValue mapping) {
 }  // namespace
 
 void copy_missing_mappings(TypedIndexes& typed, const Context& context, const std::string& index, const TableSchema& table,
-                           std::string_view mappings) {
+                           std::string_view mappings, CopiedTypes& types) {
   typed.extend(index, {});
   if (is_left_to_owner(typed.mapping(index))) return;
   JsonDocument document;
@@ -50,9 +65,11 @@ void copy_missing_mappings(TypedIndexes& typed, const Context& context, const st
     if (column == nullptr || column->type.kind != TypeKind::kOther) continue;
     const auto missing = [&] { return missing_part(field, find_field(typed.mapping(index), field.key())); };
     const std::string part = missing();
-    const auto reason = part.empty() ? std::nullopt : typed.try_to_map(index, object_with(field.key(), part));
+    auto reason = part.empty() ? std::nullopt : typed.try_to_map(index, object_with(field.key(), part));
     // Another worker may have mapped the field since it was read.
-    if (!reason || missing().empty()) continue;
+    if (!reason || missing().empty())
+      reason = find_conflict(field, find_field(typed.mapping(index), field.key()), index + '.' + column->name, types);
+    if (!reason) continue;
     context.raise_condition(
         {.code = "elasticsearch.mapping_not_copied",
          .subject = index + '.' + column->name,

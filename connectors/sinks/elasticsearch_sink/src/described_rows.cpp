@@ -9,7 +9,6 @@
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
 
-#include "copied_mappings.hpp"
 #include "field_names.hpp"
 #include "field_types.hpp"
 #include "inferred_types.hpp"
@@ -37,7 +36,7 @@ const TableSchema& DescribedRows::copy_mappings(const std::string& index, const 
   Plan& plan = plans_[index];
   if (infers_ && !plan.is_typed) plan.is_typed = adopt(index);
   if (plan.is_typed == true && infers_ && !plan.copied.contains(mappings)) {
-    copy_missing_mappings(typed_, context_, index, table, mappings);
+    copy_missing_mappings(typed_, context_, index, table, mappings, copied_types_);
     plan.copied.emplace(mappings);
   }
   rest_ = table;

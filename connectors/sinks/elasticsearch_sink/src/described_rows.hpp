@@ -11,6 +11,7 @@
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
+#include "copied_mappings.hpp"
 #include "indexes.hpp"
 #include "typed_indexes.hpp"
 
@@ -61,6 +62,7 @@ class DescribedRows {
   values::Value value_;
   JsonDocument json_;
   TableSchema rest_;
+  CopiedTypes copied_types_;
   std::set<std::string> hidden_;       // the indexes with a condition
   std::map<std::string, Plan> plans_;  // by index
 };

@@ -2,6 +2,8 @@
 #include "cluster.hpp"
 
 #include <algorithm>
+#include <map>
+#include <set>
 #include <utility>
 
 #include <sluice/json_writer.hpp>
@@ -13,6 +15,7 @@ namespace {
 // A closed index in an alias or a list would otherwise fail the request.
 constexpr std::pair kSkipClosed{"ignore_unavailable", "true"};
 constexpr std::pair kNoPartialResults{"allow_partial_search_results", "false"};
+constexpr std::size_t kDocValueFieldsMax = 100;  // the default of index.max_docvalue_fields_search
 
 [[noreturn]] void throw_incomplete(const std::string& text, const char* hint = "if it lasts, check the cluster's health") {
   throw ConnectorError("elasticsearch.incomplete_result", text, {.hint = hint});
@@ -56,6 +59,21 @@ void write_index_clause(const std::string& index, JsonWriter& json) {
   json.begin_object().key("term").begin_object().key("_index").string(index).end_object().end_object();
 }
 
+// `fields` parses the `_source` again, and fails the search for a number with a fraction, so doc values are preferred.
+void write_date_fields(std::span<const DateField> dates, JsonWriter& json) {
+  std::map<std::string_view, std::vector<std::string_view>> lists;
+  for (const DateField& date : dates) {
+    const bool is_stored = date.has_doc_values && lists["docvalue_fields"].size() < kDocValueFieldsMax;
+    lists[is_stored ? "docvalue_fields" : "fields"].push_back(date.name);
+  }
+  for (const auto& [option, names] : lists) {
+    json.key(option).begin_array();
+    for (const std::string_view name : names)
+      json.begin_object().key("field").string(name).key("format").string("strict_date_optional_time_nanos").end_object();
+    json.end_array();
+  }
+}
+
 }  // namespace
 
 std::int64_t sequence_number(JsonValue hit) {
@@ -95,7 +113,7 @@ JsonResponse Cluster::mappings() {
   return api_.get_json(url_encode(settings_.index) + "/_mapping", {kSkipClosed});
 }
 
-Hits Cluster::read(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates) {
+Hits Cluster::read(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates) {
   Hits hits = read_readable(shard, from, end, dates, /*is_retry=*/false);
   if (hits.list.size() < settings_.page_size) return hits;
   // The documents of a shrunk index share numbers, so the last number may continue on the next page.
@@ -105,7 +123,7 @@ Hits Cluster::read(const Shard& shard, std::int64_t from, std::int64_t end, std:
   return hits;
 }
 
-Hits Cluster::read_readable(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates, bool is_retry) {
+Hits Cluster::read_readable(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates, bool is_retry) {
   try {
     return search(shard, from, end, dates, /*with_source=*/true);
   } catch (const ConnectorError& error) {
@@ -122,18 +140,13 @@ Hits Cluster::read_readable(const Shard& shard, std::int64_t from, std::int64_t 
   }
 }
 
-Hits Cluster::search(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates, bool with_source) {
+Hits Cluster::search(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates, bool with_source) {
   std::string body;
   JsonWriter json(body);
   json.begin_object().key("sort").raw(R"([{"_seq_no":{"unmapped_type":"long"}}])").key("size").number(settings_.page_size);
   json.key("seq_no_primary_term").boolean(true).key("version").boolean(true).key("track_total_hits").boolean(false);
   if (!with_source || !dates.empty()) json.key("_source").boolean(with_source);
-  if (!dates.empty()) {
-    json.key("fields").begin_array();
-    for (const std::string& name : dates)
-      json.begin_object().key("field").string(name).key("format").string("strict_date_optional_time_nanos").end_object();
-    json.end_array();
-  }
+  write_date_fields(dates, json);
   json.key("query").begin_object().key("bool").begin_object().key("filter").begin_array();
   write_index_clause(shard.index, json);
   json.begin_object().key("range").begin_object().key("_seq_no").begin_object().key("gte").number(from).key("lt").number(end);
@@ -146,20 +159,35 @@ Hits Cluster::search(const Shard& shard, std::int64_t from, std::int64_t end, st
   return hits;
 }
 
-std::optional<SharedId> Cluster::find_shared_id(const std::string& index, std::span<const JsonValue> hits) {
+JsonResponse Cluster::search_ids(std::span<const JsonValue> hits, const std::string& index, bool in_others, std::size_t size) {
   std::string body;
   JsonWriter json(body);
-  json.begin_object().key("size").number(1).key("_source").boolean(false).key("track_total_hits").boolean(false);
-  json.key("query").begin_object().key("bool").begin_object().key("must_not");
+  json.begin_object().key("size").number(size).key("_source").boolean(false).key("track_total_hits").boolean(false);
+  json.key("query").begin_object().key("bool").begin_object().key(in_others ? "must_not" : "must");
   write_index_clause(index, json);
   json.key("filter").begin_array().raw(settings_.query).begin_object().key("ids").begin_object().key("values").begin_array();
   for (const JsonValue hit : hits) json.value(hit["_id"]);
   json.end_array().end_object().end_object().end_array().end_object().end_object().end_object();
-  const JsonResponse response = api_.post_json(url_encode(settings_.index) + "/_search", body, {kNoPartialResults, kSkipClosed});
+  JsonResponse response = api_.post_json(url_encode(settings_.index) + "/_search", body, {kNoPartialResults, kSkipClosed});
   require_complete(response);
+  return response;
+}
+
+std::optional<SharedId> Cluster::find_shared_id(const std::string& index, std::span<const JsonValue> hits) {
+  const JsonResponse response = search_ids(hits, index, /*in_others=*/true, 1);
   const JsonValue other = json_element(require_array(response.json()["hits"], "hits"));
   if (!other.exists()) return std::nullopt;
   return SharedId{.id = require_text(other, "_id"), .other_index = require_text(other, "_index")};
+}
+
+std::optional<std::string> Cluster::find_repeated_id(const std::string& index, std::span<const JsonValue> hits) {
+  // If there are more results than IDs, one of them is repeated.
+  const JsonResponse response = search_ids(hits, index, /*in_others=*/false, hits.size() + 1);
+  std::set<std::string> ids;
+  for (const JsonValue hit : require_array(response.json()["hits"], "hits")) {
+    if (const auto [id, is_new] = ids.insert(require_text(hit, "_id")); !is_new) return *id;
+  }
+  return std::nullopt;
 }
 
 }  // namespace sluice::elasticsearch_source

@@ -36,6 +36,11 @@ struct Hits {
   std::int64_t end = 0;              // the sequence number at which the next page starts
 };
 
+struct DateField {
+  std::string name;
+  bool has_doc_values = true;
+};
+
 struct SharedId {
   std::string id;
   std::string other_index;
@@ -53,14 +58,18 @@ class Cluster {
   void refresh();
   [[nodiscard]] JsonResponse mappings();
   // Returns a page of the documents in [from, end). Each has the values of the date fields `dates` as RFC 3339 in `fields`.
-  [[nodiscard]] Hits read(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates);
+  [[nodiscard]] Hits read(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates);
   // Returns an ID of these documents of `index` that another selected index has too.
   [[nodiscard]] std::optional<SharedId> find_shared_id(const std::string& index, std::span<const JsonValue> hits);
+  // Returns an ID of these documents that `index` has more than once, which needs different routings.
+  [[nodiscard]] std::optional<std::string> find_repeated_id(const std::string& index, std::span<const JsonValue> hits);
 
  private:
-  [[nodiscard]] Hits read_readable(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates,
+  [[nodiscard]] Hits read_readable(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates,
                                    bool is_retry);
-  [[nodiscard]] Hits search(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const std::string> dates, bool with_source);
+  [[nodiscard]] Hits search(const Shard& shard, std::int64_t from, std::int64_t end, std::span<const DateField> dates, bool with_source);
+  // Searches `index`, or all other selected indexes, for the IDs of `hits`.
+  [[nodiscard]] JsonResponse search_ids(std::span<const JsonValue> hits, const std::string& index, bool in_others, std::size_t size);
 
   const Settings& settings_;
   HttpApi api_;

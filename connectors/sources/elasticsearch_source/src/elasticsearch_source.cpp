@@ -26,8 +26,8 @@ constexpr Code kCodes[] = {
     {"elasticsearch.no_index", CodeKind::kNotFound, "No open index matches `index` yet."},
     {"elasticsearch.no_sequence_numbers", CodeKind::kInvalidInput,
      "The index has index.disable_sequence_numbers, which is the default for time series data streams since Elasticsearch 9.4."},
-    {"elasticsearch.shared_id", CodeKind::kConflict, "Two indexes have a document with the same ID, and one row replaces the other."},
-    {"elasticsearch.updated", CodeKind::kConflict, "A document was updated, but without `rows` it does not replace its earlier version."}};
+    {"elasticsearch.shared_id", CodeKind::kConflict, "Two documents have the same ID, and one row replaces the other."},
+    {"elasticsearch.updated", CodeKind::kConflict, "A document was updated, but without `rows` it may not replace its earlier version."}};
 
 constexpr const char* kSharedIdCode = "elasticsearch.shared_id";
 constexpr const char* kUpdatedCode = "elasticsearch.updated";
@@ -145,6 +145,7 @@ class ElasticsearchSource final : public PagedSource {
 
   std::vector<Item> to_items(const Shard& shard, const Hits& hits, Offsets& position) {
     if (settings_.check_keys && !hits.list.empty()) settings_.rows ? check_shared_ids(shard, hits) : check_updates(shard, hits);
+    if (settings_.check_keys && settings_.rows) check_routed_ids(shard, hits);
     if (settings_.rows) rows_.plan(hits.list, position);
     std::vector<Item> items;
     for (const JsonValue hit : hits.list) {
@@ -177,13 +178,25 @@ class ElasticsearchSource final : public PagedSource {
                                        "If the documents are versions of one row, set `check_keys = false`."});
   }
 
+  void check_routed_ids(const Shard& shard, const Hits& hits) {
+    const bool is_routed = std::ranges::any_of(hits.list, [](JsonValue hit) { return hit["_routing"].exists(); });
+    if (!is_routed || context().lasting_condition(kSharedIdCode).is_open()) return;
+    const auto id = cluster_.find_repeated_id(shard.index, hits.list);
+    if (!id) return;
+    context().raise_condition(
+        {.code = kSharedIdCode,
+         .text = "the index " + shard.index + " has the ID " + *id + " with several routings, so one row replaces the other",
+         .hint = "Give the documents different IDs, or select one routing with `query`. "
+                 "If they are versions of one row, set `check_keys = false`."});
+  }
+
   // In a shard's first round, no earlier version has been sent.
   void check_updates(const Shard& shard, const Hits& hits) {
     const auto updated = std::ranges::find_if(hits.list, is_update);
     if (updated == hits.list.end() || read_before_[shard.name] == 0 || context().lasting_condition(kUpdatedCode).is_open()) return;
     context().raise_condition({.code = kUpdatedCode,
                                .text = "the document " + require_text(*updated, "_id") + " of " + shard.index +
-                                       " was updated, but the sink adds it as a further row, or keeps the fields that were removed",
+                                       " was updated, so the sink may add it as a further row, or keep the fields that were removed",
                                .hint = "Set `rows = true`, which is the default of edition 4, and read the index into a new table. "
                                        "To keep these records, set `rows = false`."});
   }

@@ -25,7 +25,9 @@ void collect_members(JsonValue value, Members& members) {
   }
 }
 
-void write_properties(JsonValue parent, const std::vector<JsonValue>& objects, JsonWriter& json) {
+// An object without the option `dynamic` inherits it.
+void write_properties(JsonValue parent, std::string_view dynamic, const std::vector<JsonValue>& objects, JsonWriter& json) {
+  if (parent["dynamic"].exists()) dynamic = parent["dynamic"].text();
   Members members;
   for (const JsonValue object : objects) collect_members(object, members);
   json.begin_object();
@@ -33,18 +35,18 @@ void write_properties(JsonValue parent, const std::vector<JsonValue>& objects, J
     const JsonValue field = documents::find_field(parent, name);
     if (!field.exists()) {
       // This mapping accepts any value. An index that maps new fields lacks one only until it gets a value.
-      const bool is_ignored = parent["dynamic"].text() == "false" || parent["enabled"].as_bool() == false;
+      const bool is_ignored = dynamic == "false" || parent["enabled"].as_bool() == false;
       if (is_ignored) json.key(name).raw(R"({"type":"object","enabled":false})");
       continue;
     }
     json.key(name).begin_object();
     for (const JsonValue option : field) {
-      if (option.key() == "properties") {
-        write_properties(field, values, json.key("properties"));
-      } else if (option.key() != "meta") {  // it may say that elasticsearch_sink converts the field's values
-        json.key(option.key()).value(option);
-      }
+      // `meta` may say that elasticsearch_sink converts the field's values.
+      if (option.key() != "properties" && option.key() != "meta") json.key(option.key()).value(option);
     }
+    const std::string_view type = field["type"].text();
+    const bool is_open_object = (type == "object" || type == "nested") && field["enabled"].as_bool() != false;
+    if (field["properties"].exists() || is_open_object) write_properties(field, dynamic, values, json.key("properties"));
     json.end_object();
   }
   json.end_object();
@@ -55,7 +57,7 @@ void write_properties(JsonValue parent, const std::vector<JsonValue>& objects, J
 std::string field_mappings(JsonValue mapping, JsonValue source) {
   std::string properties;
   JsonWriter json(properties);
-  write_properties(mapping, {source}, json);
+  write_properties(mapping, "true", {source}, json);
   return properties;
 }
 

@@ -58,10 +58,14 @@ void write_value(JsonValue value, JsonValue field, JsonValue parsed, JsonWriter&
   const TypeKind kind = type_of_field(field).kind;
   const bool is_scalar = value.kind() > JsonKind::kNull && value.kind() < JsonKind::kArray;
   // The server drops the digits beyond milliseconds, which the text still has.
-  const bool is_standard_time = kind == TypeKind::kTimestampTz && values::kind_of_time(value.text(), 9) == TypeKind::kTimestampTz &&
-                                (!field["format"].exists() || field["format"].text().find("date_optional_time") != std::string_view::npos);
-  if (!is_scalar || kind == TypeKind::kJson || kind == TypeKind::kBinary || is_standard_time) {
+  const bool has_standard_format = !field["format"].exists() || field["format"].text().find("date_optional_time") != std::string_view::npos;
+  const auto is_standard_time = [&](TypeKind form) {
+    return kind == TypeKind::kTimestampTz && has_standard_format && values::kind_of_time(value.text(), 9) == form;
+  };
+  if (!is_scalar || kind == TypeKind::kJson || kind == TypeKind::kBinary || is_standard_time(TypeKind::kTimestampTz)) {
     row.value(value);
+  } else if (is_standard_time(TypeKind::kTimestamp)) {
+    row.string(std::string(value.text()) + 'Z');
   } else if (kind == TypeKind::kString) {
     row.string(value.text());
   } else if (kind == TypeKind::kBool) {
@@ -70,7 +74,9 @@ void write_value(JsonValue value, JsonValue field, JsonValue parsed, JsonWriter&
   } else if (value.text().empty()) {
     row.null();
   } else {
-    row.value(kind == TypeKind::kTimestampTz && json_element(parsed).exists() ? json_element(parsed) : value);
+    // The target of a `copy_to` also has the dates of other fields.
+    const bool is_parsed = kind == TypeKind::kTimestampTz && json_element(parsed).exists() && !json_element(parsed, 1).exists();
+    row.value(is_parsed ? json_element(parsed) : value);
   }
 }
 
@@ -93,14 +99,15 @@ JsonValue Rows::mapping_of(const std::string& index) const {
   return mappings_ ? mappings_->json()[index]["mappings"] : JsonValue();
 }
 
-std::vector<std::string> Rows::date_fields(const std::string& index) const {
+std::vector<DateField> Rows::date_fields(const std::string& index) const {
   const JsonValue mapping = mapping_of(index);
-  std::vector<std::string> names;
-  if (settings_.keep_source || mapping["_source"]["enabled"].as_bool() == false) return names;
+  std::vector<DateField> dates;
+  if (settings_.keep_source || mapping["_source"]["enabled"].as_bool() == false) return dates;
   for (const JsonValue field : mapping["properties"]) {
-    if (type_of_field(field).kind == TypeKind::kTimestampTz) names.emplace_back(field.key());
+    if (type_of_field(field).kind == TypeKind::kTimestampTz)
+      dates.push_back({.name = std::string(field.key()), .has_doc_values = field["doc_values"].as_bool() != false});
   }
-  return names;
+  return dates;
 }
 
 // A document may write a member of an object as a top-level field with a dot in its name.
@@ -173,7 +180,8 @@ void Rows::convert(const std::string& index, JsonValue hit, Item& item) const {
     Columns fields;
     for (const JsonValue value : hit["_source"]) {
       row.key(value.key()).value(value);
-      fields.emplace(value.key(), Type{.kind = TypeKind::kOther});
+      // The sink renames a column with the name of this metadata field.
+      if (value.key() != "_doc_count") fields.emplace(value.key(), Type{.kind = TypeKind::kOther});
     }
     item.headers.emplace_back(cdc::kTableSchemaHeader, describe(fields));
     item.headers.emplace_back(documents::kMappingHeader, field_mappings(mapping_of(index), hit["_source"]));

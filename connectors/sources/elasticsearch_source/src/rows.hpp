@@ -26,7 +26,7 @@ class Rows {
   // Takes the response of GET _mapping.
   void set_mappings(JsonResponse mappings);
   // The fields of the index whose values the server must parse, because a date can have any format.
-  [[nodiscard]] std::vector<std::string> date_fields(const std::string& index) const;
+  [[nodiscard]] std::vector<DateField> date_fields(const std::string& index) const;
   // Chooses the columns for a page, and notes in `position` what the mappings do not say.
   void plan(std::span<const JsonValue> hits, Offsets& position);
   // Sets the payload and the headers of one of that page's documents.

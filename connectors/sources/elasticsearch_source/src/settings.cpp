@@ -18,7 +18,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("keep_source", &Settings::keep_source, false,
              "With `rows`, leave the values as they are stored, and send their mappings. A job sets it for `elasticsearch_sink`.");
   b.optional("check_keys", &Settings::check_keys, false,
-             "Warn if two indexes share an ID or, without `rows`, if a document is updated. A job sets it for a sink that stores tables.");
+             "Warn if documents share an ID or, without `rows`, if a document is updated. A job sets it for a sink that stores tables.");
   b.optional("page_size", &Settings::page_size, 1000, {2, 10'000}, "Maximum documents per request.");
   b.optional("poll_interval", &Settings::poll_interval, 5s, {10ms, 24h}, "Wait after all shards have been read.");
   b.normalize([](Settings& settings) {
