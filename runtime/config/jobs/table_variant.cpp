@@ -23,6 +23,11 @@ bool stores_tables(const JobMember& sink) {
          (accepts.contains(RecordKind::kRows) || std::ranges::count(changes->second.wants, std::string_view(kMirrorOffer)) > 0);
 }
 
+// Such a sink repeats an updated row, unless the user has made the record's key the document's ID.
+bool stores_tables_without_keys(const JobMember& sink) {
+  return stores_tables(sink) && !has_settings(sink.settings, json::object{{"id", "{key}"}});
+}
+
 std::string quoted_assignments(const json::object& settings) {
   std::vector<std::string> assignments;
   for (const auto& setting : settings)
@@ -44,7 +49,7 @@ void choose_by_edition(JobSpec& job, JobDeclaration variant, std::int64_t editio
   const bool is_written = writes_selecting_setting(variant, settings);
   if (is_written ? has_settings(settings, variant.when) : edition >= variant.edition) {
     use_variant(job.source, std::move(variant), edition, settings);
-  } else if (!is_written && std::ranges::any_of(job.sinks, stores_tables)) {
+  } else if (!is_written && std::ranges::any_of(job.sinks, stores_tables_without_keys)) {
     merge_patch(job.source.base, variant.before_edition);
   }
 }

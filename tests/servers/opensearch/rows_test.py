@@ -223,6 +223,12 @@ class Indexes(Case):
         self.put({"b": {"order": {"price": 1.5}}}, "-in2")
         self.assertIn("the source's indexes map price as", self.drain(self.index, code=1, index=self.name + "-in*"))
 
+    def test_edition_3_does_not_warn_of_an_update_that_replaces_its_document(self) -> None:
+        for n in 1, 2:
+            self.put({"a": {"n": n}})
+            self.drain(self.index + 'id = "{key}"\n', edition=3)
+        self.assertEqual({key: document["n"] for key, document in self.found().items()}, {"a": 2})
+
     def test_edition_3_warns_that_it_drops_the_routing(self) -> None:
         self.put({"a": {"n": 1}}, routing="ann")
         self.assertIn("elasticsearch.no_routing", self.drain(self.index, edition=3, code=1))
