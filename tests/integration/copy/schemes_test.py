@@ -105,6 +105,7 @@ class Sources(CopyCase):
         kcat(server, "-P", "-t", "events", stdin="".join(json.dumps(row) + "\n" for row in ROWS).encode())
         arguments = f"kafka://{server}", SHOP, "--table", "orders"
         self.assertIn("topic_pattern", self.refusal(*arguments))
+        self.assertIn("omit group_id", self.refusal(*arguments, "--source-option", 'topics=["events"]', "--source-option", "group_id=g", code=2))
         self.assertEqual(self.copy(*arguments, "--source-option", 'topics=["events"]')["rows"], 2)
         self.assertEqual(self.sql("SELECT zip FROM orders ORDER BY id").split(), ["007", "010"])
 

@@ -389,6 +389,9 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
   SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.request.source.plugin_config));
   SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.request.sink.plugin_config));
+  if (job.reader.plugin == "kafka_source" && job.request.source.plugin_config.contains("group_id"))
+    return fail(Errc::kInvalidArgument,
+                "a failed copy would lose the records whose offsets it has committed; omit group_id, or create a job with `sluice init`");
   if (job.source.is_plugin()) SLUICE_CHECK(job.reader.check_required(job.request.source.plugin_config));
   if (job.destination.is_declared()) SLUICE_CHECK(job.sink.check_required(job.request.sink.plugin_config));
   return job;
