@@ -10,6 +10,7 @@ BUNDLED = {path.parent.name: path.parent for kind in ("sources", "sinks") for pa
 # No release has written their state. They need samples as soon as a release's surface names them.
 SURFACES = "".join(path.read_text(encoding="utf-8") for path in sample.HERE.parent.glob("*/surface.txt"))
 UNRELEASED = {name for name in BUNDLED if f"plugin_config: {name}\t" not in SURFACES}
+RELEASED_MIRRORS = set(re.findall(r'^plugin_config: (\w+_sink)\t.*\smode\S*cdc', SURFACES, re.M))
 
 
 class Inventory(unittest.TestCase):
@@ -32,7 +33,7 @@ class Inventory(unittest.TestCase):
         jobs = [path.stem.split("-") for _, path, _ in self.samples if "-to-" in path.name]
         sinks = {name for name, folder in BUNDLED.items() if re.search(r"^\| `mode` .*`cdc`", (folder / "README.md").read_text(encoding="utf-8"), re.M)}
         self.assertEqual({f"{job[0]}_cdc_source" for job in jobs}, {name for name in BUNDLED if name.endswith("_cdc_source")})
-        self.assertEqual({f"{job[2]}_sink" for job in jobs}, sinks - UNRELEASED)
+        self.assertEqual({f"{job[2]}_sink" for job in jobs}, sinks & RELEASED_MIRRORS)
 
     def test_every_sample_is_listed_and_loaded_by_its_test(self):
         self.assertEqual({path for _, path, _ in self.samples}, {path for path in sample.HERE.glob("*/*.json*") if path.name != "log.json"})
