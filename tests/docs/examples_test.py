@@ -47,6 +47,7 @@ class Settings(sluice.Settings):
     mode: str = sluice.setting("Mode.", default="")
     subscription: str = sluice.setting("Name.", default="")
     key_field: str = sluice.setting("Key.", default="id")
+    native_values: bool = sluice.setting("Native values.", default=False)
 class AcmeSource(sluice.PagedSource[Settings]):
     job_declaration = {source!r}
     def fetch(self, cursor): return []
