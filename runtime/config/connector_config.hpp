@@ -116,6 +116,7 @@ struct LoadedForms {
   std::string expansion{};     // the document as JSON, with what its job and its edition add; not masked, and references are not resolved
   std::string job{};           // its name, if `file_text` is a job file
   std::string job_data_dir{};  // in a job set: the data directory with this connector's log
+  std::vector<std::string> notes{};  // of a job's first connector: the changes that the job does not follow
   friend bool operator==(const LoadedForms& /*left*/, const LoadedForms& /*right*/) { return true; }
 };
 

@@ -274,8 +274,13 @@ class ConnectorReader {
     // Nodes of different releases compare a digest of this text, so it omits every value that is declared secret.
     std::vector<std::string> omitted = secrets_.values;
     omitted.insert(omitted.end(), secrets_.plain_entries.begin(), secrets_.plain_entries.end());
-    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, std::move(omitted)), expansion_,
-                     reading_.job,  reading_.job_data_dir};
+    config.loaded = {reading_.text,
+                     settings_text(settings_),
+                     settings_text_without(settings_, std::move(omitted)),
+                     expansion_,
+                     reading_.job,
+                     reading_.job_data_dir,
+                     reading_.notes};
     config.referenced_files = referenced_files(config, plugin_schema_json, secret_files, allowed_);
   }
 

@@ -25,8 +25,9 @@ struct ConnectorReading {
   std::optional<ConnectorConfig> config;  // present if there are no errors among the findings
   std::vector<Finding> findings;
   std::string text{};  // of the file
-  std::string job{};   // these two as in LoadedForms
+  std::string job{};   // these three as in LoadedForms
   std::string job_data_dir{};
+  std::vector<std::string> notes{};
   JobRecords job_records{};
   bool lacks_access = false;  // the allow-list refused a setting, or a reference could not be read
 };

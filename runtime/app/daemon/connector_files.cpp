@@ -35,6 +35,7 @@ void remember_jobs(const config::ConnectorSet& set, const config::DaemonConfig& 
   for (const config::ConnectorConfig& connector : set.connectors) {
     const config::LoadedForms& loaded = connector.loaded;
     if (loaded.job.empty()) continue;
+    for (const std::string& note : loaded.notes) logging::Logger().info("job `{}`: {}", loaded.job, note);
     config::remember_job_place(loaded.job, loaded.job_data_dir.empty() ? daemon.data_dir.string() : loaded.job_data_dir, environment);
   }
   for (const auto& [path, record] : set.job_records) {

@@ -80,6 +80,7 @@ class DeclarationReader {
     out.before_edition = table(root, "before_edition");
     if (root.contains("origin")) out.origin = texts(root, "origin");
     out.acknowledges = take(root, "acknowledges", json::kind::bool_) == true;
+    out.misses_updates = take(root, "misses_updates", json::kind::bool_) == true;
     json::object tables = table(root, "tables");
     out.tables = {.all = text(tables, "all"), .quote = text(tables, "quote")};
     if (!tables.empty()) note(fmt::format("[tables] has no key `{}`", std::string_view(tables.begin()->key())));

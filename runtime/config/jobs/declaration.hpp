@@ -102,6 +102,7 @@ struct JobDeclaration {
   JobTables tables{};
   std::optional<std::vector<std::string>> origin{};  // the settings that identify a source's server
   bool acknowledges = false;                         // the source's server drops a message once the log has it
+  bool misses_updates = false;                       // the source does not read a row again when it changes
   std::vector<std::string> node_local_with{};        // settings that name local files
   std::vector<JobDefaults> defaults{};
   JobUrl url{};

@@ -181,6 +181,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     Tree& sink = out.connectors[i + 1];
     check_steps_on_bson(sink, source_config, findings);
     add_derived(sink, plan->sinks[i].file);
+    if (!plan->sinks[i].note.empty()) out.notes.insert(plan->sinks[i].note);
     if (job.edition < 3 && replaces_rows_by_default(spec.sinks[i], plan->sinks[i])) out.replacing_sinks.insert(spec.sinks[i].key);
     for (const auto& setting : plan->sinks[i].rewritten_settings) {
       Tree& written = *sink.find("plugin_config")->find(setting.key());

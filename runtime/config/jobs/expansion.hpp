@@ -27,6 +27,7 @@ struct ExpandedJob {
   std::vector<ExpandedSource> sources{};
   std::set<std::string> replacing_sinks{};  // the keys of the mirrors that erase their target's rows because of the edition
   bool routes_tables = false;               // the source names its topics while it runs
+  std::set<std::string> notes{};            // see PlannedSink
 };
 
 [[nodiscard]] std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon);

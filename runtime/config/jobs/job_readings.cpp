@@ -64,11 +64,13 @@ KnownPlugins expand_job_files(std::vector<ConnectorReading>& readings, const Dae
       readings.push_back(std::move(reading));
       continue;
     }
+    reading.notes.assign(expanded->notes.begin(), expanded->notes.end());
     for (Tree& connector : expanded->connectors) {
       reading.key = string_at(connector, "key");
       reading.tree = std::move(connector);
       readings.push_back(reading);
       reading.findings.clear();
+      reading.notes.clear();
     }
   }
   return plugins;

@@ -240,6 +240,13 @@ bool stores_points(const JobMember& source, const JobMember& sink) {
   return offer != source.declaration.offers.end() && std::ranges::count(offer->second.sinks, sink.connector.id) > 0;
 }
 
+// Rows cannot express a delete.
+std::string missed_changes(const JobMember& source, const JobMember& sink, const SinkTerms& terms) {
+  if (source.declaration.produces != RecordKind::kRows || terms.kind == RecordKind::kChanges || terms.wants("row_changes")) return {};
+  return fmt::format("{} does not send {}, so {} keeps the old rows.", source.connector.id,
+                     source.declaration.misses_updates ? "updates or deletes" : "deletes", sink.connector.id);
+}
+
 PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {
   json::object stream{{"stream", job.topic.stream}};
   if (routes_tables) {
@@ -260,7 +267,9 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   }
   merge_patch(file, terms.file);
   const bool uses_keys = terms.kind >= RecordKind::kRows || stores_points(job.source, sink);
-  return {.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
+  PlannedSink planned{.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
+  planned.note = planned.ignores_keys ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job.source, sink, terms);
+  return planned;
 }
 
 // A sink that names its tables after their topics would merge them all if the source writes one topic.

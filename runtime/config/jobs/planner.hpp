@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "runtime/config/jobs/declaration.hpp"
@@ -32,10 +33,14 @@ struct JobSpec {
   bool frees_events = false;     // `limits_retention` covers every kind of record
 };
 
+inline constexpr std::string_view kLogOfRows =
+    "writes a log, not a table: a row that the source sends again is added again, and none is deleted";
+
 struct PlannedSink {
   boost::json::object file{};
   bool ignores_keys = false;                 // the source sends rows, and this sink appends them
   boost::json::object rewritten_settings{};  // values that replace the user's
+  std::string note{};                        // a sentence on the source's changes that this sink does not follow, if any
 };
 
 struct PlannedJob {

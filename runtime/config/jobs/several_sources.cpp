@@ -93,6 +93,7 @@ std::optional<ExpandedJob> join_sources(const JobFile& job, const std::vector<Ex
   for (const ExpandedJob& part : parts) {
     const Tree& source = joined.connectors.emplace_back(part.connectors.front());
     joined.sources.push_back(part.sources.front());
+    joined.notes.insert(part.notes.begin(), part.notes.end());
     for (const std::string& topic : known_topics_of(source)) {
       if (topics.insert(topic).second) continue;
       findings.push_back(

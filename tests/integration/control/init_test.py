@@ -167,9 +167,13 @@ class Init(unittest.TestCase):
 
     def test_a_sink_without_keys_is_called_a_log(self):
         self.assertIn("Note: file_sink writes a log, not a table", self.init("postgres", "file", "--dir", "log"))
-        self.assertNotIn("Note:", self.init("postgres", "postgres", "--dir", "table"))
-        self.assertNotIn("Note:", self.init("influxdb", "influxdb", "--dir", "points"))
         self.assertIn("Note: influxdb_sink writes a log", self.init("postgres", "influxdb", "--dir", "rows"))
+
+    def test_a_source_of_rows_is_said_to_send_no_deletes(self):
+        self.assertIn("Note: postgres_source does not send deletes, so postgres_sink keeps", self.init("postgres", "postgres", "--dir", "table"))
+        self.assertIn("Note: influxdb_source does not send updates or deletes", self.init("influxdb", "influxdb", "--dir", "points"))
+        for source, sink in (("postgres_cdc", "postgres"), ("singer", "postgres"), ("singer", "parquet"), ("file", "postgres")):
+            self.assertNotIn("Note:", self.init(source, sink, "--dir", f"{source}_{sink}"))
 
     def test_a_pair_that_cannot_work_is_refused_with_the_reason(self):
         self.assertIn("`postgres_cdc_source` produces change events, but `influxdb_sink` accepts only JSON objects",

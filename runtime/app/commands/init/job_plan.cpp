@@ -23,8 +23,6 @@ namespace fs = std::filesystem;
 namespace json = boost::json;
 namespace {
 
-constexpr std::string_view kLogOfRows = "writes a log, not a table: a row that the source sends again is added again, and none is deleted";
-
 struct JobConnector {
   config::JobMember member{};
   plugin::ConnectorDescriptor descriptor{};
@@ -88,7 +86,7 @@ std::vector<JobFile> as_connector_files(const JobConnector& source, const JobCon
   if (source.member.declaration.produces != config::RecordKind::kChanges)
     writes += " By default a topic keeps the newest 10 GiB of each partition.";
   std::string reads = "The records that this sink reads.";
-  if (planned.sinks.front().ignores_keys) reads += fmt::format(" It {}.", kLogOfRows);
+  if (planned.sinks.front().ignores_keys) reads += fmt::format(" It {}.", config::kLogOfRows);
   return {{.path = "sluice.toml", .text = daemon_file_text(request.plugin_path)},
           finish_job_file(source, planned.source, request.source, writes, request),
           finish_job_file(sink, planned.sinks.front().file, request.sink, reads, request)};
@@ -171,7 +169,7 @@ Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request) {
   SLUICE_TRY(const config::PlannedJob planned, config::plan_connectors(job));
 
   JobPlan plan{.source_key = source.member.key, .sink_key = sink.member.key};
-  if (planned.sinks.front().ignores_keys) plan.note = fmt::format("{} {}.", sink.descriptor.id, kLogOfRows);
+  plan.note = planned.sinks.front().note;
   if (request.job_name.empty()) {
     plan.files = as_connector_files(source, sink, planned, request);
     plan.directories.emplace_back("connectors.d");

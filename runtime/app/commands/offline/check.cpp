@@ -37,6 +37,15 @@ json::object finding_json(const config::Finding& finding) {
   return out;
 }
 
+json::array notes_of(const std::vector<config::ConnectorConfig>& connectors) {
+  json::array notes;
+  for (const config::ConnectorConfig& connector : connectors) {
+    for (const std::string& note : connector.loaded.notes)
+      notes.push_back(json::object{{"file", connector.origin.file}, {"message", note}});
+  }
+  return notes;
+}
+
 void check_certificate(const config::DaemonConfig& daemon, std::vector<config::Finding>& findings) {
   if (!config::serves_tls(daemon)) return;
   const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
@@ -90,12 +99,14 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
     if (!valid) report.findings.push_back(config::error_at({loaded.file.string(), 0, 0, {}}, valid.error().message()));
   }
   const ExitCode code = report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
+  const json::array notes = notes_of(connectors);
   if (console.json()) {
     json::object out;
     out["ok"] = report.ok();
     json::array findings;
     for (const auto& finding : report.findings) findings.push_back(finding_json(finding));
     out["findings"] = std::move(findings);
+    out["notes"] = notes;
     out["connectors"] = json::value_from(report.connectors);
     if (expand) out["expansion"] = std::move(expansion);
     console.print_json(out);
@@ -103,6 +114,8 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
   }
   for (const json::value& connector : expansion) console.print(expansion_text(connector.as_object()));
   for (const auto& finding : report.findings) console.print(config::to_string(finding) + "\n");
+  for (const json::value& note : notes)
+    console.print(fmt::format("{}: note: {}\n", printable(note.at("file").as_string()), printable(note.at("message").as_string())));
   std::string checked = config.string();
   for (const std::filesystem::path& path : further_jobs) checked += ", " + path.string();
   const auto errors = std::ranges::count(report.findings, config::Severity::kError, &config::Finding::severity);
