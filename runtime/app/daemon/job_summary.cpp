@@ -110,6 +110,15 @@ bool log_job_warnings(const pipeline::ConnectorStatus& status, bool is_strict) {
   return count > 0;
 }
 
+// A lasting notice describes data that the job has written, such as a rounded value.
+void log_job_notices(const pipeline::ConnectorStatus& status) {
+  std::size_t count = 0;
+  for (const plugin::Condition& condition : status.conditions) {
+    if (condition.is_lasting && condition.severity == plugin::Severity::kInfo && ++count <= kSummaryLinesMax)
+      logging::Logger(status.key).info("{}: {}", condition.code, with_hint(condition.text, condition.hint));
+  }
+}
+
 // Returns the routed topics that have records and no reader. Those like Debezium's `__debezium-heartbeat` need none.
 Result<std::vector<std::string>> find_unread_routes(const store::Store& store, const config::ConnectorConfig& source,
                                                     const std::vector<pipeline::KnownSink>& sinks) {
@@ -161,7 +170,7 @@ bool log_job_errors(const pipeline::ConnectorStatus& status) {
   if (causes.size() > kSummaryLinesMax)
     logging::Logger().error("cannot drain: {}: {} more errors", status.key, causes.size() - kSummaryLinesMax);
   if (std::ranges::any_of(status.conditions, &plugin::Condition::is_lasting))
-    logging::Logger(status.key).warn("`sluice connector acknowledge` needs a daemon: start `sluice run` without --until-drained first");
+    logging::Logger(status.key).info("`sluice connector acknowledge` needs a daemon: start `sluice run` without --until-drained first");
   return !causes.empty();
 }
 
@@ -219,6 +228,7 @@ bool log_job_summary(const store::Store& store, const EndedJob& job) {
   for (const pipeline::ConnectorStatus& status : job.statuses) {
     if (status.enabled && status.type) {
       has_dead_letters = log_dead_letter_causes(store, status.key, status.type == config::ConnectorType::kSource) || has_dead_letters;
+      log_job_notices(status);
       has_warnings = log_job_warnings(status, job.is_strict) || has_warnings;
     }
     has_errors = log_job_errors(status) || has_errors;

@@ -240,11 +240,13 @@ bool stores_points(const JobMember& source, const JobMember& sink) {
   return offer != source.declaration.offers.end() && std::ranges::count(offer->second.sinks, sink.connector.id) > 0;
 }
 
-// Rows cannot express a delete.
+// Rows cannot express a delete. Without described columns, an upsert into a SQL table also keeps the fields that a row lacks.
 std::string missed_changes(const JobMember& source, const JobMember& sink, const SinkTerms& terms) {
   if (source.declaration.produces != RecordKind::kRows || terms.kind == RecordKind::kChanges || terms.wants("row_changes")) return {};
-  return fmt::format("{} does not send {}, so {} keeps the old rows.", source.connector.id,
-                     source.declaration.misses_updates ? "updates or deletes" : "deletes", sink.connector.id);
+  const std::string_view missed = source.declaration.misses_updates        ? "updates or deletes"
+                                  : source.declaration.key_setting.empty() ? "deletes"
+                                                                           : "removed fields or deletes";
+  return fmt::format("{} does not send {}, so {} can keep outdated rows.", source.connector.id, missed, sink.connector.id);
 }
 
 PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {

@@ -170,7 +170,7 @@ class Init(unittest.TestCase):
         self.assertIn("Note: influxdb_sink writes a log", self.init("postgres", "influxdb", "--dir", "rows"))
 
     def test_a_source_of_rows_is_said_to_send_no_deletes(self):
-        self.assertIn("Note: postgres_source does not send deletes, so postgres_sink keeps", self.init("postgres", "postgres", "--dir", "table"))
+        self.assertIn("Note: postgres_source does not send deletes, so postgres_sink can", self.init("postgres", "postgres", "--dir", "table"))
         self.assertIn("Note: influxdb_source does not send updates or deletes", self.init("influxdb", "influxdb", "--dir", "points"))
         for source, sink in (("postgres_cdc", "postgres"), ("singer", "postgres"), ("singer", "parquet"), ("file", "postgres")):
             self.assertNotIn("Note:", self.init(source, sink, "--dir", f"{source}_{sink}"))
