@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 add_test(NAME Docs.RoutesMatchOpenApi COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/route_table.py --check)
+add_test(NAME Docs.GuaranteesMatchTheStory COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/guarantee_table.py --check)
 add_test(NAME Docs.SdkReferenceListsEveryHeader COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/sdk_index.py --check)
-set_tests_properties(Docs.RoutesMatchOpenApi Docs.SdkReferenceListsEveryHeader PROPERTIES LABELS "style")
+set_tests_properties(Docs.RoutesMatchOpenApi Docs.GuaranteesMatchTheStory Docs.SdkReferenceListsEveryHeader PROPERTIES LABELS "style")
 
 # The example of docs/reference/cpp.md.
 add_library(docs_orders_source MODULE orders_source.cpp)
