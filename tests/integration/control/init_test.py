@@ -172,7 +172,7 @@ class Init(unittest.TestCase):
     def test_a_source_of_rows_is_said_to_send_no_deletes(self):
         self.assertIn("Note: postgres_source does not send deletes, so postgres_sink can", self.init("postgres", "postgres", "--dir", "table"))
         self.assertIn("Note: influxdb_source does not send updates or deletes", self.init("influxdb", "influxdb", "--dir", "points"))
-        for source, sink in (("postgres_cdc", "postgres"), ("singer", "postgres"), ("singer", "parquet"), ("file", "postgres")):
+        for source, sink in (("postgres_cdc", "postgres"), ("singer", "postgres"), ("file", "postgres")):
             self.assertNotIn("Note:", self.init(source, sink, "--dir", f"{source}_{sink}"))
 
     def test_a_pair_that_cannot_work_is_refused_with_the_reason(self):

@@ -18,6 +18,7 @@ SURROUNDINGS = {
     "connector/codes.hpp": "}\n@\nnamespace {",  # its macro needs the global namespace
     "http_settings.hpp": "@\nvoid open(const AcmeConfig& config, sluice::Context& context) {\n@}",
     "json_document.hpp": "void bind(std::string_view, std::string_view);\nvoid write(const sluice::Record& record) {\n@}",
+    "json_writer.hpp": "void write(std::string_view id) {\n@}",
     "line_decoder.hpp": "void use(std::string_view);\nvoid read(sluice::LineDecoder& decoder, std::string_view chunk) {\n@}",
     "settings/times.hpp": "struct Settings { sluice::DateTimeSetting since; };\nvoid bind(sluice::Binding<Settings>& b) {\n@}",
 }
