@@ -169,8 +169,11 @@ bool log_job_errors(const pipeline::ConnectorStatus& status) {
     logging::Logger().error("cannot drain: {}: {}", status.key, cause);
   if (causes.size() > kSummaryLinesMax)
     logging::Logger().error("cannot drain: {}: {} more errors", status.key, causes.size() - kSummaryLinesMax);
-  if (std::ranges::any_of(status.conditions, &plugin::Condition::is_lasting))
-    logging::Logger(status.key).info("`sluice connector acknowledge` needs a daemon: start `sluice run` without --until-drained first");
+  const auto is_lasting_fault = [](const plugin::Condition& condition) {
+    return condition.is_lasting && condition.severity != plugin::Severity::kInfo;
+  };
+  if (std::ranges::any_of(status.conditions, is_lasting_fault))
+    logging::Logger(status.key).warn("`sluice connector acknowledge` needs a daemon: start `sluice run` without --until-drained first");
   return !causes.empty();
 }
 

@@ -270,7 +270,8 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   merge_patch(file, terms.file);
   const bool uses_keys = terms.kind >= RecordKind::kRows || stores_points(job.source, sink);
   PlannedSink planned{.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
-  planned.note = planned.ignores_keys ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job.source, sink, terms);
+  const bool is_log = planned.ignores_keys && !sink.settings.contains("mode");  // the user's mode can use keys, as `update` does
+  planned.note = is_log ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job.source, sink, terms);
   return planned;
 }
 

@@ -34,7 +34,7 @@ struct JobSpec {
 };
 
 inline constexpr std::string_view kLogOfRows =
-    "writes a log, not a table: a row that the source sends again is added again, and none is deleted";
+    "writes a log, not a table: a row that the source sends again can be added again, and none is deleted";
 
 struct PlannedSink {
   boost::json::object file{};

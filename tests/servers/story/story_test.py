@@ -69,7 +69,7 @@ class Cell(unittest.TestCase):
         wait_for(lambda: all(daemon.status(key)["state"] == "running" for key in self.keys), "the job to run")
         self.origin.play(act)
         self.sent += len(act.inserts)
-        wait_for(lambda: sum(part["in"] for part in daemon.status(self.keys[1])["partitions"]) >= self.sent, "the sink to read the items")
+        wait_for(lambda: daemon.delivered(self.keys[1]) >= self.sent, "the sink to commit the items")
         conditions = [found for key in self.keys for found in daemon.status(key)["conditions"]]
         self.said.update(found["code"] for found in conditions if found["severity"] != "info" or found["lasting"])
         self.assertEqual(daemon.stop(), 0, daemon.log_tail())
@@ -85,12 +85,14 @@ class Cell(unittest.TestCase):
 
     def play(self):
         for act in ACTS:
-            if self.origin.finishes:
-                self.origin.play(act)
-                if act is ACTS[-1] or not self.origin.reads_once:
-                    self.drain()
-            else:
+            if not self.origin.finishes:
                 self.stream(act)
+                continue
+            self.origin.play(act)
+            if act is ACTS[-1] or not self.origin.reads_once:
+                self.drain()
+                delivered = re.search(r"drained: \d+ read, (\d+) delivered", self.daemon.latest_log())
+                self.assertGreaterEqual(int(delivered[1]) if delivered else 0, len(act.inserts), self.daemon.log_tail())
 
     def answers(self):
         judge, answers = self.destination.judge(self.origin), {}
