@@ -175,7 +175,9 @@ class Redis(Consumed, to.Redis):
 
 class Kafka(Consumed, to.Kafka):
     def messages(self):
-        return objects(shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name).decode())
+        """Kafka does not order a truncate against the rows in other partitions, so a consumer needs the events' positions."""
+        messages = objects(shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name).decode())
+        return sorted(messages, key=lambda message: [message.get("source", {}).get(name, 0) for name in ("commit_lsn", "index")])
 
 
 class File(Consumed, to.File):
