@@ -1,26 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 // Reads a newest-first feed and the comments of its items. The settings choose the login and the request limit.
-#include <sluice/http/api.hpp>
-#include <sluice/paging/json_response.hpp>
-#include <sluice/paging/source.hpp>
+#include <sluice/paging/api.hpp>
 #include <sluice/plugin.hpp>
 
 namespace {
 
 class FeedSource final : public sluice::PagedSource {
  public:
-  using Config = sluice::HttpApiSettings;
-  static constexpr sluice::Descriptor kDescriptor{.id = "feed_source", .summary = "Reads items and their comments"};
+  using Config = sluice::PagedApiSettings;
+  static constexpr sluice::Descriptor kDescriptor{.id = "feed_source",
+                                                  .summary = "Reads items and their comments",
+                                                  .records = {.kind = sluice::RecordKind::kObjects, .time = "updated"}};
 
-  FeedSource(Config config, sluice::Context& context)
-      : PagedSource(context, {.page_size = 100, .newest_first = true, .cursor_lookback = std::chrono::minutes(5)}),
-        api_(std::move(config), context) {}
+  FeedSource(const Config& config, sluice::Context& context)
+      : PagedSource(context, config.paging({.newest_first = true, .cursor_lookback = std::chrono::minutes(5)})), api_(config, context) {}
 
  protected:
-  void connect() override {
-    sluice::check_connectivity(context(), api_.settings().connect.policy(), [this] { api_.get_json("items", {{"limit", "1"}}); });
-  }
-
   sluice::Page fetch(const sluice::PageRequest& request) override {
     return get_page("items", request, [](sluice::JsonValue row, sluice::Item& item) {
       item.cursor = sluice::Cursor::timestamp(sluice::require_int64(row, "updated"), *item.key);
@@ -40,8 +35,8 @@ class FeedSource final : public sluice::PagedSource {
     const sluice::JsonResponse response = api_.get_json(path, query);
     sluice::Page page{.next_token = std::string(response.json()["next"].text())};
     for (const sluice::JsonValue row : sluice::require_array(response.json(), "items")) {
-      sluice::Item& item = page.items.emplace_back(sluice::Item{.key = sluice::require_text(row, "id"), .format = sluice::Format::kJson});
-      row.append_json(item.payload);
+      sluice::Item& item = page.items.emplace_back(sluice::json_item(row));
+      item.key = sluice::require_text(row, "id");
       complete(row, item);
     }
     return page;

@@ -27,12 +27,19 @@ const sluice_descriptor* factory_descriptor(std::uint32_t index) noexcept {
   return registration == nullptr ? nullptr : &registration->descriptor;
 }
 
+std::string declaration_of(const Registration& registration) {
+  constexpr const char* kKindNames[] = {"", "bytes", "objects", "rows", "changes"};
+  const char* const file = job_declaration(registration.descriptor.id);
+  const std::string kind = kKindNames[static_cast<std::size_t>(registration.records.kind)];
+  return (kind.empty() ? "" : "produces = \"" + kind + "\"\n") + (file == nullptr ? "" : file);
+}
+
 sluice_status factory_config_schema(std::uint32_t index, const sluice_bytes_writer* out) noexcept {
   try {
     const Registration* registration = registration_at(index);
     if (registration == nullptr) return SLUICE_FAILED;
     std::string schema = registration->schema();
-    if (const char* job = job_declaration(registration->descriptor.id)) {
+    if (const std::string job = declaration_of(*registration); !job.empty()) {
       std::string member = R"(,"x-sluice-job":)";
       append_json_string(job, member);
       schema.insert(schema.rfind('}'), member);

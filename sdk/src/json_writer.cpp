@@ -15,10 +15,6 @@
 namespace sluice {
 namespace {
 
-void require_utf8_for_json(std::string_view text) {
-  if (!is_utf8(text)) throw RecordError("record.not_utf8", "the text is not UTF-8, so JSON cannot hold it");
-}
-
 bool holds_json_container(std::string_view text) {
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   const std::size_t first = text.find_first_not_of(" \t\r\n");
@@ -27,17 +23,16 @@ bool holds_json_container(std::string_view text) {
 
 }  // namespace
 
-void JsonWriter::start_value() {
-  if (open_.empty()) return;
-  if (open_.back() == '{') {
-    if (!std::exchange(has_key_, false)) throw std::logic_error("JsonWriter: a value in an object needs a key");
-  } else if (!std::exchange(is_first_, false)) {
-    out_ += ',';
-  }
+void JsonWriter::misplaced(const char* why) {
+  throw std::logic_error(std::string("JsonWriter: ") + why);
+}
+
+void JsonWriter::check_text(std::string_view text) const {
+  if (text_ == Text::kChecked && !is_utf8(text)) throw RecordError("record.not_utf8", "the text is not UTF-8, so JSON cannot hold it");
 }
 
 JsonWriter& JsonWriter::begin(char opening) {
-  start_value();
+  next_value();
   out_ += opening;
   open_ += opening;
   is_first_ = true;
@@ -45,8 +40,8 @@ JsonWriter& JsonWriter::begin(char opening) {
 }
 
 JsonWriter& JsonWriter::end(char opening, char closing) {
-  if (!open_.ends_with(opening)) throw std::logic_error("JsonWriter: the end does not match the last begin");
-  if (has_key_) throw std::logic_error("JsonWriter: the last key has no value");
+  if (!open_.ends_with(opening)) misplaced("the end does not match the last begin");
+  if (has_key_) misplaced("the last key has no value");
   open_.pop_back();
   out_ += closing;
   is_first_ = false;
@@ -67,10 +62,8 @@ JsonWriter& JsonWriter::end_array() {
 }
 
 JsonWriter& JsonWriter::key(std::string_view utf8) {
-  if (!open_.ends_with('{')) throw std::logic_error("JsonWriter: a key needs an open object");
-  if (has_key_) throw std::logic_error("JsonWriter: the last key has no value");
-  require_utf8_for_json(utf8);
-  if (!std::exchange(is_first_, false)) out_ += ',';
+  check_text(utf8);
+  start_member();
   append_json_string(utf8, out_);
   out_ += ':';
   has_key_ = true;
@@ -78,8 +71,8 @@ JsonWriter& JsonWriter::key(std::string_view utf8) {
 }
 
 JsonWriter& JsonWriter::string(std::string_view utf8) {
-  require_utf8_for_json(utf8);
-  start_value();
+  check_text(utf8);
+  next_value();
   append_json_string(utf8, out_);
   return *this;
 }
@@ -91,7 +84,7 @@ JsonWriter& JsonWriter::number(double value) {
 }
 
 JsonWriter& JsonWriter::value(JsonValue value) {
-  start_value();
+  next_value();
   value.append_json(out_);
   return *this;
 }
@@ -104,9 +97,11 @@ JsonWriter& JsonWriter::payload(const Record& record) {
   return value(document.parse(bytes));
 }
 
-JsonWriter& JsonWriter::raw(std::string_view json) {
-  start_value();
-  out_ += json;
+JsonWriter& JsonWriter::raw_members(std::string_view object) {
+  if (!object.starts_with('{') || !object.ends_with('}')) misplaced("raw_members needs an object");
+  if (object.size() == 2) return *this;
+  start_member();
+  out_ += object.substr(1, object.size() - 2);
   return *this;
 }
 

@@ -5,11 +5,28 @@
 #include <chrono>
 #include <utility>
 
+#include <sluice/plugin.hpp>
 #include <sluice/retry_progress.hpp>
 
 #include "thunk.hpp"
 
 namespace sluice {
+namespace {
+
+constexpr const char* kConnectivityCheck = "the connectivity check";
+
+// Whether the open that runs on this thread has made its own attempts, which the SDK's must not multiply.
+thread_local bool has_checked_connectivity = false;
+
+void throw_if_given_up(std::optional<GivenUp> given_up) {
+  if (!given_up) return;
+  Outcome& error = given_up->error;
+  if (error.outcome_class == OutcomeClass::kTransient) error.scope = OutcomeScope::kConnector;
+  if (given_up->attempts > 1) error.text += " (after " + std::to_string(given_up->attempts) + " attempts)";
+  throw OutcomeError(std::move(error));
+}
+
+}  // namespace
 
 bool is_worth_another_attempt(const Outcome& error) {
   if (error.outcome_class != OutcomeClass::kTransient) return false;
@@ -36,22 +53,30 @@ std::optional<GivenUp> retry(const Context& context, const RetryOptions& options
   }
 }
 
+void retry_or_throw(const Context& context, const RetryPolicy& policy, const std::function<void()>& operation) {
+  throw_if_given_up(retry(context, {.policy = policy}, operation));
+}
+
 void check_connectivity(const Context& context, const RetryPolicy& policy, const std::function<void()>& probe) {
-  const auto attempt = [&probe] {
+  has_checked_connectivity = true;
+  retry_or_throw(context, policy, [&probe] {
     try {
       probe();
     } catch (const OutcomeError&) {
       throw;
     } catch (...) {
-      throw detail::library_error("the connectivity check");
+      throw detail::library_error(kConnectivityCheck);
     }
-  };
-  std::optional<GivenUp> given_up = retry(context, {.policy = policy}, attempt);
-  if (!given_up) return;
-  Outcome& error = given_up->error;
-  if (error.outcome_class == OutcomeClass::kTransient) error.scope = OutcomeScope::kConnector;
-  if (given_up->attempts > 1) error.text += " (after " + std::to_string(given_up->attempts) + " attempts)";
-  throw OutcomeError(std::move(error));
+  });
+}
+
+void detail::open_with_retries(const Registration& registration, std::string_view config_json, const Context& context,
+                               const std::function<void()>& open) {
+  const auto policy = registration.connect_policy == nullptr ? std::nullopt : registration.connect_policy(config_json);
+  if (!policy) return open();
+  const auto may_pass = [](const Outcome& error) { return !has_checked_connectivity && is_worth_another_attempt(error); };
+  has_checked_connectivity = false;
+  throw_if_given_up(retry(context, {.policy = *policy, .may_pass = may_pass}, [&] { with_library_errors(kConnectivityCheck, open); }));
 }
 
 void RetryKeys::bind(Binding<RetryKeys>& b) {

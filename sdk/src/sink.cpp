@@ -125,9 +125,12 @@ sluice_status sink_open(void* self, const sluice_call* call, sluice_text config_
   const auto body = [&] {
     if (instance.sink != nullptr) throw FatalError("host.contract", "the host opened a sink twice");
     instance.library_failure.reset();
-    auto sink = instance.registration->make_sink(view(config_json), instance.context);
-    sink->open();
-    instance.sink = std::move(sink);
+    const Registration& registration = *instance.registration;
+    open_with_retries(registration, view(config_json), instance.context, [&] {
+      auto sink = registration.make_sink(view(config_json), instance.context);
+      registration.connect_sink == nullptr ? sink->open() : registration.connect_sink(*sink);
+      instance.sink = std::move(sink);
+    });
   };
   return instance.run("open", *call, body, report_to(failure));
 }

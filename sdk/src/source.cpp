@@ -17,6 +17,7 @@
 #include <sluice/topic_name.hpp>
 
 #include "action_thunk.hpp"
+#include "record_shaper.hpp"
 #include "thunk.hpp"
 
 namespace sluice {
@@ -94,7 +95,14 @@ void SourceWriter::begin_split() {
 }
 
 AppendResult SourceWriter::append(const SourceRecord& record, Route route) {
-  return append_with_flags(record, route, 0);
+  if (shaper_ == nullptr) return append_with_flags(record, route, 0);
+  SourceRecord shaped;
+  try {
+    shaped = shaper_->complete(record);
+  } catch (const RecordError& error) {
+    return reject(record, error.outcome().text, route);
+  }
+  return append_with_flags(shaped, route, 0);
 }
 
 bool SourceWriter::can_reject() const {
@@ -157,7 +165,8 @@ struct SourceInstance {
   sluice_source table{};
   const Registration* registration;
   Context context;
-  std::unique_ptr<Source> source;  // from open to close
+  std::unique_ptr<Source> source;        // from open to close
+  std::unique_ptr<RecordShaper> shaper;  // null unless the source declares fields
   std::optional<Outcome> library_failure;
 
   SourceInstance(const Registration& from, const sluice_host& host) : registration(&from), context(host) {}
@@ -218,13 +227,17 @@ sluice_status source_open(void* self, const sluice_call* call, sluice_text confi
   const auto body = [&] {
     if (instance.source != nullptr) throw FatalError("host.contract", "the host opened a source twice");
     instance.library_failure.reset();
-    auto source = instance.registration->make_source(view(config_json), instance.context);
+    const Registration& registration = *instance.registration;
+    if (RecordShaper::is_needed(registration.records)) instance.shaper = std::make_unique<RecordShaper>(registration.records);
     const auto bytes = state == nullptr ? std::nullopt : std::optional(view(state->bytes));
-    source->open(bytes);
-    if (instance.registration->has_splits && host_splits(instance.context.host()) == nullptr) {
-      read_as_a_whole(static_cast<SplitSource&>(*source), bytes);
-    }
-    instance.source = std::move(source);
+    open_with_retries(registration, view(config_json), instance.context, [&] {
+      auto source = registration.make_source(view(config_json), instance.context);
+      source->open(bytes);
+      if (registration.has_splits && host_splits(instance.context.host()) == nullptr) {
+        read_as_a_whole(static_cast<SplitSource&>(*source), bytes);
+      }
+      instance.source = std::move(source);
+    });
   };
   return instance.run("open", *call, body, report_to(failure));
 }
@@ -241,7 +254,7 @@ sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll
                             .partitions = options == nullptr ? 0 : options->partition_count(options->host_data),
                             .max_record_bytes = limit == nullptr ? 0 : limit->max_record_bytes(limit->host_data),
                             .draining = instance.registration->drains && abi->wait_until_ns == SLUICE_POLL_DRAIN};
-  SourceWriter writer(*abi_writer, instance.context.host());
+  SourceWriter writer(*abi_writer, instance.context.host(), instance.shaper.get());
   const auto report = [&](const sluice_outcome& outcome) noexcept {
     const sluice_outcome failure = as_call_failure(outcome);
     abi_writer->fail(abi_writer->host_data, &failure);

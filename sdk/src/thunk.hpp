@@ -4,6 +4,7 @@
 
 #include <array>
 #include <exception>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -113,6 +114,12 @@ void with_library_errors(const char* call_name, Body&& body, std::optional<Outco
     throw library_error(call_name);
   }
 }
+
+struct Registration;
+
+// Runs `open`, which makes and opens a new connector object, until it succeeds or the connector's policy gives up.
+void open_with_retries(const Registration& registration, std::string_view config_json, const Context& context,
+                       const std::function<void()>& open);
 
 // The report of a call whose failures go to an outcome writer.
 [[nodiscard]] inline auto report_to(const sluice_outcome_writer* writer) {

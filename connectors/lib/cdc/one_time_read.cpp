@@ -45,7 +45,7 @@ void OneTimeRead::open(std::optional<std::string_view> state) {
     }
     restore(*std::move(stored));
   }
-  check_connectivity(context_, database_.connect_policy, [this] { inspect(); });
+  inspect();
 }
 
 // The host stores the state atomically with the records of the connector's own topic, but after those of other topics.

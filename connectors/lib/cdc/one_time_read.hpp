@@ -7,8 +7,8 @@
 #include <memory>
 #include <optional>
 
+#include <sluice/context.hpp>
 #include <sluice/plugin.hpp>
-#include <sluice/retry_call.hpp>
 
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/cdc/checked_connection.hpp"
@@ -31,7 +31,6 @@ class OneTimeRead {
   struct Database {
     std::string code_prefix;  // such as "postgres"
     SnapshotRequest::Dialect dialect;
-    RetryPolicy connect_policy;
     std::function<std::unique_ptr<SnapshotView>()> connect;
     bool has_snapshots = true;  // false if a view shows each row as it is when it is read, so that starting over gains nothing
   };

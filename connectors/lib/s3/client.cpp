@@ -107,7 +107,7 @@ const HttpResult& Client::send(std::string_view method, const std::string& key, 
 }
 
 void Client::check_access(const std::string& prefix) {
-  check_connectivity(context_, settings_.connect.policy(), [&] { (void)list({.prefix = prefix, .max_keys = 1}); });
+  (void)list({.prefix = prefix, .max_keys = 1});
 }
 
 ListPage Client::list(const ListRequest& request) {

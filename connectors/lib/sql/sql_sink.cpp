@@ -42,11 +42,9 @@ std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
 }
 
 void SqlSink::open() {
-  check_connectivity(context_, connect_retry_.policy(), [this] {
-    auto session = connect_();
-    session->check();
-    session_ = std::move(session);
-  });
+  auto session = connect_();
+  session->check();
+  session_ = std::move(session);
 }
 
 void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {

@@ -10,7 +10,6 @@
 #include <tuple>
 
 #include <sluice/plugin.hpp>
-#include <sluice/retry_call.hpp>
 
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
@@ -35,13 +34,12 @@ class SqlSink : public Sink, private TransactionLoop {
   [[nodiscard]] std::string act(const ActionRequest& request);
 
  protected:
-  // Writes through sessions of type `S`. `settings` derives from SinkSettings and has the retry keys `connect`.
+  // Writes through sessions of type `S`. `settings` derives from SinkSettings.
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
       : TransactionLoop(context, dialect.record_error, settings.load.is_set),
         dialect_(dialect),
         settings_(aimed<SinkSettings>(settings, context)),
-        connect_retry_(settings.connect),
         context_(context),
         connect_([this, own = aimed(settings, context), &context] { return std::make_unique<S>(own, context, mirror_); }) {}
 
@@ -92,7 +90,6 @@ class SqlSink : public Sink, private TransactionLoop {
 
   const Dialect dialect_;
   const SinkSettings settings_;
-  const RetryKeys connect_retry_;
   Context& context_;
   Mirror mirror_{dialect_, settings_, context_, retry_order()};
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to

@@ -9,6 +9,7 @@
 #include <concepts>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <sluice/json_document.hpp>
 
@@ -21,7 +22,10 @@ class Record;
 // After an exception, the text is incomplete. One thread at a time.
 class JsonWriter {
  public:
-  explicit JsonWriter(std::string& out) : out_(out) {}
+  // kUnchecked copies the bytes of names and strings without testing that they are UTF-8.
+  enum class Text : bool { kChecked, kUnchecked };
+
+  explicit JsonWriter(std::string& out, Text text = Text::kChecked) : out_(out), text_(text) {}
 
   JsonWriter& begin_object();
   JsonWriter& end_object();
@@ -46,14 +50,52 @@ class JsonWriter {
   // A tombstone throws RecordError.
   JsonWriter& payload(const Record& record);
   // Copies text that the caller knows to be one JSON value, without checking it.
-  JsonWriter& raw(std::string_view json);
+  JsonWriter& raw(std::string_view json) {
+    next_value() += json;
+    return *this;
+  }
+  // An array of strings.
+  template <typename Range>
+  JsonWriter& strings(const Range& texts) {
+    begin_array();
+    for (const auto& text : texts) string(text);
+    return end_array();
+  }
+
+  // These serve encoders that write many rows of one shape. They check nothing but the place of the call.
+  // Like key, for a name that is already a JSON string with its quotes.
+  JsonWriter& raw_key(std::string_view quoted) {
+    start_member();
+    out_.append(quoted).push_back(':');
+    has_key_ = true;
+    return *this;
+  }
+  // Copies the members of a compact JSON object, which may have none, into the open object.
+  JsonWriter& raw_members(std::string_view object);
+  // Returns the output, to which the caller must append exactly one JSON value.
+  std::string& next_value() {
+    if (open_.empty()) return out_;
+    if (open_.back() == '{') {
+      if (!std::exchange(has_key_, false)) misplaced("a value in an object needs a key");
+    } else if (!std::exchange(is_first_, false)) {
+      out_ += ',';
+    }
+    return out_;
+  }
 
  private:
-  void start_value();
+  [[noreturn]] static void misplaced(const char* why);
+  void start_member() {
+    if (!open_.ends_with('{')) misplaced("a key needs an open object");
+    if (has_key_) misplaced("the last key has no value");
+    if (!std::exchange(is_first_, false)) out_ += ',';
+  }
+  void check_text(std::string_view text) const;
   JsonWriter& begin(char opening);
   JsonWriter& end(char opening, char closing);
 
   std::string& out_;
+  Text text_;
   std::string open_;      // the opening bracket of each unfinished object and array
   bool is_first_ = true;  // the innermost of them has no member yet
   bool has_key_ = false;  // a key waits for its value

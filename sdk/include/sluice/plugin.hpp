@@ -7,6 +7,10 @@
 //   using Config = …;                                      a struct with `static void bind(Binding<Config>&)`, see binding.hpp
 //   static constexpr sluice::Descriptor kDescriptor{…};
 //   explicit AcmeSink(Config config, sluice::Context& context);
+//
+// Opening a connector is its connectivity check: `open`, or `connect` in a sink without `open` and in a PagedSource. The SDK retries it
+// with the Config's section `connect` (see bind_connect), or with the result of `static sluice::RetryPolicy connect_policy(const Config&)`.
+//
 // It may also declare actions, see connector/action.hpp. The plugin may explain its error codes, see connector/codes.hpp.
 #pragma once
 
@@ -14,6 +18,7 @@
 #include <concepts>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,6 +29,8 @@
 #include <sluice/binding.hpp>
 #include <sluice/connector/action.hpp>
 #include <sluice/connector/codes.hpp>
+#include <sluice/record_shape.hpp>
+#include <sluice/retry.hpp>
 #include <sluice/sink.hpp>
 #include <sluice/source.hpp>
 #include <sluice/split_source.hpp>
@@ -31,6 +38,7 @@
 namespace sluice {
 
 class ChunkedSink;
+class PagedSource;
 
 // What a connector promises; abi/connector.h says what each means.
 struct Descriptor {
@@ -47,6 +55,7 @@ struct Descriptor {
   bool can_wait = false;        // sources: the origin keeps unread data, see abi/traits.h
   bool writes_objects = false;  // sinks: each flush ends an immutable object, see abi/traits.h
   bool drains = false;          // sources: a clean stop first stores what was received, see PollRequest::draining
+  RecordShape records = {};     // sources: the kind, the key and the time of the records
 };
 
 namespace detail {
@@ -67,7 +76,13 @@ struct Registration {
   std::string (*act)(void* connector, const ActionRequest& request) = nullptr;  // `connector` points to the Sink or Source base
   std::string (*act_detached)(std::string_view config_json, Context& context, const ActionRequest& request) = nullptr;
   bool writes_objects = false;
+  RecordShape records = {};
+  std::optional<RetryPolicy> (*connect_policy)(std::string_view config_json) = nullptr;  // null or none means one attempt to open
+  void (*connect_sink)(Sink& sink) = nullptr;                                            // replaces Sink::open
 };
+
+// The policy of a connector that declares none. It equals the defaults of RetryKeys.
+inline constexpr RetryPolicy kDefaultConnectPolicy{.max_attempts = 3, .base_delay = Duration{100}, .max_delay = Duration{2'000}};
 
 inline constexpr const char* kAsyncSinkExtensions[] = {SLUICE_EXTENSION_ASYNC_COMPLETE};
 
@@ -114,6 +129,27 @@ void register_actions(Registration& r) {
   }
 }
 
+// A sink with its own `open` may have a helper named `connect`, which it calls itself.
+template <typename T>
+concept SinkWithConnect = std::derived_from<T, Sink> && requires(T& sink) {
+  sink.connect();
+  { &T::open } -> std::same_as<void (Sink::*)()>;
+};
+
+template <Connector T>
+[[nodiscard]] std::optional<RetryPolicy> connect_policy_of(std::string_view config_json) {
+  using Config = typename T::Config;
+  if constexpr (requires(const Config& config) { RetryPolicy{T::connect_policy(config)}; }) {
+    return T::connect_policy(parse_config<Config>(config_json));
+  } else if constexpr (requires(const Config& config) { RetryPolicy{config.connect.policy()}; }) {
+    return parse_config<Config>(config_json).connect.policy();
+  } else if constexpr (SinkWithConnect<T> || std::derived_from<T, PagedSource>) {
+    return kDefaultConnectPolicy;
+  } else {
+    return std::nullopt;
+  }
+}
+
 template <Connector T>
 [[nodiscard]] Registration registration(const char* version) {
   constexpr const Descriptor& kFrom = T::kDescriptor;
@@ -137,6 +173,11 @@ template <Connector T>
   r.can_wait = !kIsSink && kFrom.can_wait;
   r.writes_objects = kIsSink && kFrom.writes_objects;
   r.drains = !kIsSink && kFrom.drains;
+  r.records = kFrom.records;
+  static_assert(!kIsSink || kFrom.records.kind == RecordKind::kUndeclared,
+                "only a source declares `records`; a sink has `accepts` in job.toml");
+  r.connect_policy = &connect_policy_of<T>;
+  if constexpr (SinkWithConnect<T>) r.connect_sink = [](Sink& sink) { (void)static_cast<T&>(sink).connect(); };
   if constexpr (requires {
                   { T::kActions[0] } -> std::convertible_to<Action>;
                 })

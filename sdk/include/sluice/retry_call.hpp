@@ -35,13 +35,16 @@ struct GivenUp {
 // OutcomeError passes too. [worker]
 [[nodiscard]] std::optional<GivenUp> retry(const Context& context, const RetryOptions& options, const std::function<void()>& operation);
 
-// In open: whether the back end is there and lets us in. `probe` authenticates as the real requests do. Throws the last error; a transient
-// one as scope connector, so that the host says `retrying` and opens again, patiently. An answer that another attempt does not change, such
-// as 401, 403 or 404, ends it at once: its hint is to say what to do. A client library's exception is retried. [worker]
+// Like retry, but throws the last error.
+void retry_or_throw(const Context& context, const RetryPolicy& policy, const std::function<void()>& operation);
+
+// The SDK runs every open in this way, so a connector need not call it. One that does so in open replaces the SDK's retries.
+// Throws the last error of `probe`; a transient one has the scope connector, so that the host says `retrying` and opens again. A response
+// that another attempt does not change, such as 401, 403 or 404, ends it at once. A client library's exception is retried. [worker]
 void check_connectivity(const Context& context, const RetryPolicy& policy, const std::function<void()>& probe);
 
 // The sections that a connector declares if it has them, so that all have the same keys:
-// `b.section("retry", &Config::retry, "…")`, likewise "connect" for check_connectivity, and "breaker".
+// `b.section("retry", &Config::retry, "…")`, likewise "connect" for the connectivity check, and "breaker".
 struct RetryKeys {
   std::uint32_t max_attempts = 3;
   Duration base_delay{100};
@@ -52,7 +55,7 @@ struct RetryKeys {
   [[nodiscard]] RetryPolicy policy() const { return {.max_attempts = max_attempts, .base_delay = base_delay, .max_delay = max_delay}; }
 };
 
-// Declares the standard [plugin_config.connect] table. Pass its policy() to check_connectivity in open.
+// Declares the standard [plugin_config.connect] table. The SDK retries open with it if the member is named `connect`.
 template <typename C>
 void bind_connect(Binding<C>& b, RetryKeys C::* member) {
   b.section(

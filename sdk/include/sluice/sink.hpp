@@ -87,7 +87,8 @@ class Sink {
   Sink& operator=(const Sink&) = delete;
   virtual ~Sink() = default;
 
-  // Connects. Throw ConnectorError if the back end cannot be reached; the host tries again.
+  // Makes one attempt to connect, and throws ConnectorError if the back end cannot be reached. The SDK repeats it on a new object, with the
+  // RetryPolicy that plugin.hpp describes. A sink may define a public `void connect()` instead.
   virtual void open() {}
   // Owns these partitions from now on, beside those it has. resume_next[i] is preset to parts[i].committed_next(); a sink with durable
   // positions of its own (capability own_positions) puts the first offset that it does not have.

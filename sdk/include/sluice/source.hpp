@@ -15,6 +15,10 @@
 
 namespace sluice {
 
+namespace detail {
+class RecordShaper;
+}
+
 // A record that a source hands out. Views: append copies.
 struct SourceRecord {
   std::optional<std::string_view> key = {};
@@ -49,11 +53,13 @@ struct Route {
 // Where a poll puts what it found. Made by the SDK for one call to Source::poll. [worker]
 class SourceWriter {
  public:
-  SourceWriter(const sluice_source_writer& abi, const sluice_host& host) : abi_(abi), host_(host) {}
+  SourceWriter(const sluice_source_writer& abi, const sluice_host& host, detail::RecordShaper* shaper = nullptr)
+      : abi_(abi), host_(host), shaper_(shaper) {}
   SourceWriter(const SourceWriter&) = delete;
   SourceWriter& operator=(const SourceWriter&) = delete;
 
   // Throws FatalError if the record is impossible: no such output or partition, or an invalid topic name.
+  // It first applies Descriptor::records, and rejects a record that does not have that shape.
   [[nodiscard]] AppendResult append(const SourceRecord& record, Route route = {});
   // Emits an item that cannot become a record. The host applies failure.record to it, which by default makes it a dead letter. Returns
   // kFull or kOk. Throws FatalError unless can_reject(), which is false in older hosts.
@@ -83,6 +89,7 @@ class SourceWriter {
 
   const sluice_source_writer& abi_;
   const sluice_host& host_;
+  detail::RecordShaper* shaper_;
   const std::string* split_due_ = nullptr;  // whose turn it is, if the host has not been told yet
   std::uint32_t handed_out_ = 0;
   std::string topic_;  // as last given to the host
@@ -117,6 +124,7 @@ class Source {
   virtual ~Source() = default;
 
   // Connects and continues after `state`, as its last acknowledged poll set it; none = first start. Throw FatalError if it cannot be read.
+  // It makes one attempt. The SDK repeats it on a new object, with the RetryPolicy that plugin.hpp describes.
   virtual void open(std::optional<std::string_view> state) = 0;
   // Hands out what there is. With nothing at hand it may wait until wait_until_ns, or return at once: then the host waits until that time
   // or until Context::wake.

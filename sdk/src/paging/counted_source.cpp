@@ -12,7 +12,8 @@
 namespace sluice {
 
 CountedSource::CountedSource(Context& context, const Options& options)
-    : PagedSource(context, {.poll_interval = options.poll_interval, .bookmarks = true}), options_(options) {}
+    : PagedSource(context, {.page_size = options.page_size, .poll_interval = options.poll_interval, .bookmarks = true}),
+      options_(options) {}
 
 Page CountedSource::fetch(const PageRequest& request) {
   Offsets offsets = offsets_from_token(request.page_token);

@@ -2,6 +2,7 @@
 #include <sluice/paging/json_response.hpp>
 
 #include <sluice/http/service.hpp>
+#include <sluice/paging/page.hpp>
 #include <sluice/time/rfc3339.hpp>
 
 #include "../http_outcome.hpp"
@@ -48,8 +49,8 @@ std::string response_excerpt(std::string_view body) {
 JsonValue parse_json_response(const HttpResult& response, JsonDocument& document) {
   if (http_outcome(response, /*idempotent=*/true)) throw_http_error(response);
   if (response.body_cut) {
-    throw ConnectorError("http.invalid_response", "the response is longer than " + std::to_string(response.body.size()) + " bytes",
-                         {.hint = "request smaller pages, or raise max_response_size (HttpOptions::max_body in the connector)"});
+    throw PageTooLarge("http.invalid_response", "the response is longer than " + std::to_string(response.body.size()) + " bytes",
+                       {.hint = "request smaller pages, or raise max_response_size (HttpOptions::max_body in the connector)"});
   }
   try {
     return parse_or_repair(response.body, document);

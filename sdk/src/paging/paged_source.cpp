@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "listing.hpp"
+#include "page_sizer.hpp"
 #include "replay.hpp"
 #include "token_trail.hpp"
 
@@ -15,6 +16,7 @@ namespace sluice {
 namespace {
 
 constexpr const char* kTiesCode = "paging.ties";
+constexpr std::uint32_t kProbePageSize = 10;
 
 Duration lookback_of(const PagingOptions& options) {
   if (options.bookmarks) return Duration(0);
@@ -37,19 +39,11 @@ class PagedSource::Reader {
         context_(source.context_),
         options_(options),
         unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")),
-        trail_(context_, "empty pages", options.empty_pages.value_or(EmptyPageRule{})) {
-    const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
-    const auto fetch_now = [&source](const PageRequest& request) { return source.fetch(request); };
-    const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
-    const auto fetch_children = [this, &source](const ChildRequest& request) {
-      return replay_.respond(request, [&](const ChildRequest& asked) { return source.fetch_children(asked); });
-    };
-    items_.listing =
-        options.bookmarks ? detail::make_bookmark_listing(options, trail_, fetch) : make_listing(context_, options.page_size, fetch);
-    if (lookback_of(options) > Duration(0)) {
-      items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
-    }
-    children_.listing = detail::make_child_listing(context_, options.page_size, fetch_children, fetch);
+        trail_(context_, "empty pages", options.empty_pages.value_or(EmptyPageRule{})),
+        items_{.sizer = detail::PageSizer(options.page_size)},
+        children_{.sizer = detail::PageSizer(options.page_size)} {
+    start_listing(items_);
+    start_listing(children_);
   }
 
   void resume(std::string_view state) {
@@ -73,6 +67,20 @@ class PagedSource::Reader {
   [[nodiscard]] detail::PagePosition& mark() { return acknowledged_.position.mark; }
   [[nodiscard]] const detail::TokenTrail& trail() const { return trail_; }
 
+  [[nodiscard]] std::uint32_t page_size() const { return (acknowledged_.position.children.empty() ? items_ : children_).sizer.size(); }
+
+  // The first poll deals with a stale position, a bad item and a page that is too large.
+  void probe() {
+    PageRequest request{.after = mark().cursor, .limit = std::min(options_.page_size, kProbePageSize)};
+    if (options_.bookmarks) request = {.page_token = mark().page_token, .limit = options_.page_size};
+    try {
+      (void)source_.fetch(request);
+    } catch (const OutcomeError& error) {
+      const bool is_stale = (request.after || !request.page_token.empty()) && detail::rejects_position(error);
+      if (!is_stale && !blames_an_item(error.outcome()) && dynamic_cast<const PageTooLarge*>(&error) == nullptr) throw;
+    }
+  }
+
   void hold(Duration wait) { held_until_ns_ = std::max(held_until_ns_, time_after_ns(context_.monotonic_ns(), wait)); }
 
   void restart_at(std::string token, const Outcome& failure) {
@@ -92,7 +100,7 @@ class PagedSource::Reader {
       if (due_ns > deadline_ns) return;
       context_.wait_until_ns(due_ns);
       context_.set_finished(false);
-      load_page(level);
+      if (!load_page(level)) return context_.wake();
       next = 0;
     }
     staged_ = acknowledged_;
@@ -130,10 +138,12 @@ class PagedSource::Reader {
  private:
   // The source's items, or the children of one of them.
   struct Level {
-    std::unique_ptr<detail::Listing> listing;
-    std::vector<Item> page;    // without the items that earlier pages emitted
-    std::size_t reported = 0;  // unreadable items below this index are counted
-    std::uint64_t due_ns = 0;  // of the next request
+    detail::PageSizer sizer;
+    std::unique_ptr<detail::Listing> listing = {};
+    std::uint32_t listing_size = 0;  // the page size that it was started with
+    std::vector<Item> page = {};     // without the items that earlier pages emitted
+    std::size_t reported = 0;        // unreadable items below this index are counted
+    std::uint64_t due_ns = 0;        // of the next request
   };
 
   struct Progress {
@@ -152,7 +162,44 @@ class PagedSource::Reader {
     throw OutcomeError(*held_failure_);
   }
 
-  void load_page(Level& level) {
+  Page fetch_items(const PageRequest& request) {
+    Page page = source_.fetch(request);
+    const bool has_cursors = !page.items.empty() && page.items.front().cursor;
+    const bool stores_tokens = options_.bookmarks || options_.newest_first || (!has_cursors && !mark().cursor);
+    if (stores_tokens) items_.sizer.check_stored_tokens(request.page_token, page);
+    return page;
+  }
+
+  Page fetch_children(const ChildRequest& request) {
+    Page page = source_.fetch_children(request);
+    children_.sizer.check_stored_tokens(request.page_token, page);
+    return page;
+  }
+
+  // A new listing continues at the acknowledged position, as after a restart.
+  void start_listing(Level& level) {
+    PagingOptions options = options_;
+    options.page_size = level.listing_size = level.sizer.size();
+    const auto fetch_now = [this](const PageRequest& request) { return fetch_items(request); };
+    const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
+    if (&level == &children_) {
+      const auto fetch_next = [this](const ChildRequest& request) {
+        return replay_.respond(request, [this](const ChildRequest& asked) { return fetch_children(asked); });
+      };
+      level.listing = detail::make_child_listing(context_, options.page_size, fetch_next, fetch);
+      return;
+    }
+    const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
+    level.listing =
+        options.bookmarks ? detail::make_bookmark_listing(options, trail_, fetch) : make_listing(context_, options.page_size, fetch);
+    if (lookback_of(options) > Duration(0)) {
+      level.listing = detail::with_lookback(std::move(level.listing), context_, options, lookback_of(options), fetch_now);
+    }
+  }
+
+  // Returns false if the page was too large, and the next poll is to request a smaller one.
+  bool load_page(Level& level) {
+    if (level.listing_size != level.sizer.size()) start_listing(level);
     level.page = std::vector<Item>();  // frees its memory before the next page is parsed
     held_failure_.reset();
     if (options_.bookmarks && &level == &items_) trail_.note_request(source_.request_digest(mark().page_token));
@@ -162,6 +209,7 @@ class PagedSource::Reader {
     } catch (const std::exception& error) {
       const auto* const outcome = dynamic_cast<const OutcomeError*>(&error);
       replay_.end_attempt(outcome != nullptr && detail::is_throttled(*outcome));
+      if (dynamic_cast<const PageTooLarge*>(&error) != nullptr && level.sizer.shrink()) return false;
       if (outcome != nullptr && blames_an_item(outcome->outcome())) {
         throw FatalError(outcome->outcome().code, "fetch threw a RecordError, which fails its whole page: " + outcome->outcome().text,
                          {.hint = "make fetch return the item with Item::problem to reject it, or with Item::skip to pass over it"});
@@ -173,6 +221,8 @@ class PagedSource::Reader {
     if (level.page.size() < level.page.capacity() / 2) level.page.shrink_to_fit();
     level.reported = 0;
     level.due_ns = loaded.is_idle ? time_after_ns(context_.monotonic_ns(), options_.poll_interval) : 0;
+    level.sizer.grow(/*may_restart=*/loaded.is_idle || options_.bookmarks || &level == &children_);
+    return true;
   }
 
   // Emits until the page ends, the poll is full, or an item has children. They are stored with the item, as work that is still to do.
@@ -239,6 +289,14 @@ void PagedSource::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
   if (state) reader_->resume(*state);
   connect();
+}
+
+void PagedSource::connect() {
+  reader_->probe();
+}
+
+std::uint32_t PagedSource::current_page_size() const {
+  return reader_->page_size();
 }
 
 void PagedSource::poll(const PollRequest& request, SourceWriter& writer) {

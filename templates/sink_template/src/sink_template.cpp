@@ -1,8 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdint>
-#include <span>
-#include <string>
-
 #include <sluice/delivery/chunked_sink.hpp>
 #include <sluice/http/api.hpp>
 #include <sluice/json_writer.hpp>
@@ -10,29 +6,19 @@
 
 namespace sink_template_connector {
 
-struct Settings : sluice::HttpApiSettings {
-  std::uint32_t max_records = 0;
-
-  static void bind(sluice::Binding<Settings>& b) {
-    bind_api(b);  // url, logins, TLS, timeouts and the retry policy `connect`
-    b.optional("max_records", &Settings::max_records, 100, {1, 10'000}, "Maximum records per request.");
-  }
-};
-
 // Each call makes one attempt. The daemon retries, and makes a new object to reconnect.
 class SinkTemplate final : public sluice::ChunkedSink {
  public:
-  using Config = Settings;
+  using Config = sluice::HttpApiSettings;  // url, logins, TLS, timeouts and connect; derive from it to add more
   static constexpr sluice::Descriptor kDescriptor{.id = "sink_template", .summary = "Posts records to a JSON API"};
 
-  SinkTemplate(const Settings& settings, sluice::Context& context)
-      : ChunkedSink(context, {.max_records = settings.max_records}), api_(settings, context) {}
+  SinkTemplate(const Config& config, sluice::Context& context) : ChunkedSink(context, {.max_records = 100}), api_(config, context) {}
+
+  // The SDK runs `connect` as the connectivity check, and retries it with this policy.
+  static sluice::RetryPolicy connect_policy(const Config& config) { return config.connect.policy(); }
 
   // TODO(connector-author): make one cheap request that needs the credentials.
-  void open() override {
-    const sluice::RetryPolicy policy = api_.settings().connect.policy();
-    sluice::check_connectivity(context(), policy, [this] { api_.post("/events", "[]"); });
-  }
+  void connect() { api_.post("/events", "[]"); }
 
   // TODO(connector-author): store all the records or none, and return when they are durable.
   // Throw sluice::RecordError for a bad record, and sluice::ConnectorError for an outage. `post` chooses by the HTTP status.

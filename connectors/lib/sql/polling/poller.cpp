@@ -20,7 +20,7 @@ void Poller::run_statements(const std::function<void()>& statements) const {
 void Poller::open(std::optional<std::string_view> state) {
   host_.set_finished(false);
   cursors_.emplace(settings_, state, state_error_);
-  check_connectivity(host_, connect_retry_.policy(), [this] { run_statements([this] { readers_ = connect(); }); });
+  run_statements([this] { readers_ = connect(); });
 }
 
 void Poller::poll(const PollRequest& request, SourceWriter& writer) {

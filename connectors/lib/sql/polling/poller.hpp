@@ -5,7 +5,6 @@
 #include <vector>
 
 #include <sluice/plugin.hpp>
-#include <sluice/retry_call.hpp>
 
 #include "connectors/lib/sql/polling/page_reader.hpp"
 
@@ -25,8 +24,8 @@ class Poller : public Source {
   using Readers = std::vector<std::unique_ptr<PageReader>>;
 
   // `state_error` is the code for an unusable stored state.
-  Poller(PollingSettings settings, const RetryKeys& connect_retry, Context& context, std::string_view state_error)
-      : settings_(std::move(settings)), connect_retry_(connect_retry), host_(context), state_error_(state_error) {}
+  Poller(PollingSettings settings, Context& context, std::string_view state_error)
+      : settings_(std::move(settings)), host_(context), state_error_(state_error) {}
 
   // Opens a connection, and returns one reader on it for each of PollingSettings::relations.
   [[nodiscard]] virtual Readers connect() = 0;
@@ -37,7 +36,6 @@ class Poller : public Source {
   void run_statements(const std::function<void()>& statements) const;
 
   const PollingSettings settings_;
-  const RetryKeys connect_retry_;
   Context& host_;
   const std::string_view state_error_;
   std::optional<Cursors> cursors_;  // as of the last row read

@@ -22,11 +22,9 @@ ClickhouseSink::ClickhouseSink(Config config, Context& context)
       writer_(writer_server_, settings_.max_request_size) {}
 
 void ClickhouseSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] {
-    server_.negotiate();
-    catalog_.check_target();
-    if (settings_.mode == Mode::kCdc) mirror_.emplace(settings_, context_, stop_.get_token(), server_.dialect());
-  });
+  server_.negotiate();
+  catalog_.check_target();
+  if (settings_.mode == Mode::kCdc) mirror_.emplace(settings_, context_, stop_.get_token(), server_.dialect());
   writer_server_.set_dialect(server_.dialect());
   thread_ = std::jthread([this] { run(); });
 }

@@ -53,10 +53,8 @@ ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
 void ElasticsearchSink::open() {
   std::string index = index_template_.is_constant() ? index_template_.example() : "";
   lower_ascii(index);
-  check_connectivity(context_, settings_.connect.policy(), [&] {
-    api_.probe();
-    api_.check_target(index);
-  });
+  api_.probe();
+  api_.check_target(index);
   if (settings_.mode != Mode::kCdc) return;
   const mirror::MirrorOptions options = settings_.mirror_options({.record_error = "elasticsearch.rejected", .exclusive_targets = true});
   target_.emplace(index_target_.emplace(settings_, context_), stored_field_name, "elasticsearch.rejected");

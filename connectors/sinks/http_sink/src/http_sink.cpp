@@ -8,7 +8,6 @@
 #include <string>
 
 #include <sluice/http/service.hpp>
-#include <sluice/retry_call.hpp>
 
 #include "item_report.hpp"
 #include "request_body.hpp"
@@ -42,7 +41,7 @@ void HttpSink::open() {
   options.max_body = config_.reads_responses() ? kMaxItemsAnswer : kMaxAnswer;
   client_ = std::make_unique<HttpClient>(std::move(options), context_.stop());
   requests_.resize(config_.max_in_flight);
-  if (config_.probe != Probe::kNone) check_connectivity(context_, config_.connect.policy(), [this] { probe(); });
+  if (config_.probe != Probe::kNone) probe();
 }
 
 const HttpResult& HttpSink::send_probe() {

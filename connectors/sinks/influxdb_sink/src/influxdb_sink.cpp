@@ -63,12 +63,10 @@ InfluxdbSink::InfluxdbSink(Config config, Context& context)
 
 void InfluxdbSink::open() {
   // Unlike /ping, an empty write checks the credentials and the database. Some versions then complain that it is empty.
-  check_connectivity(context_, settings_.connect.policy(), [this] {
-    const HttpResult& response = service_.send({.method = "POST", .url = write_url_});
-    const bool only_empty = response.body.find("requires points") != std::string::npos || response.body.find("empty") != std::string::npos;
-    if (response.status == 204 || (response.status == 400 && only_empty)) return;
-    throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
-  });
+  const HttpResult& response = service_.send({.method = "POST", .url = write_url_});
+  const bool only_empty = response.body.find("requires points") != std::string::npos || response.body.find("empty") != std::string::npos;
+  if (response.status == 204 || (response.status == 400 && only_empty)) return;
+  throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
 }
 
 void InfluxdbSink::write(const Batch& batch, WriteResult& result) {

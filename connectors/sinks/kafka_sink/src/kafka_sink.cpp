@@ -55,10 +55,8 @@ Outcome rejection(const std::string& topic, rd_kafka_resp_err_t error) {
 }  // namespace
 
 void KafkaSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] {
-    connect();
-    if (topic_template_.is_constant()) check_topic();
-  });
+  connect();
+  if (topic_template_.is_constant()) check_topic();
 }
 
 void KafkaSink::connect() {

@@ -96,13 +96,11 @@ class LokiSink final : public ChunkedSink {
 
   // An empty push needs the same permission as a real one. Loki 3 responds with 422.
   void open() override {
-    check_connectivity(context(), api_.settings().connect.policy(), [this] {
-      try {
-        post({});
-      } catch (const OutcomeError& error) {
-        if (error.outcome().http_status != 422) throw;
-      }
-    });
+    try {
+      post({});
+    } catch (const OutcomeError& error) {
+      if (error.outcome().http_status != 422) throw;
+    }
   }
 
   // A RecordError before the request splits the chunk without repeating an entry.

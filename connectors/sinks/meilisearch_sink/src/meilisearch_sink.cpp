@@ -45,9 +45,7 @@ class MeilisearchSink final : public Sink {
   }
 
   // Unlike /health, this route needs the API key.
-  void open() override {
-    check_connectivity(context(), api_.settings().connect.policy(), [this] { api_.get_json("/tasks", {{"limit", "1"}}); });
-  }
+  void open() override { api_.get_json("/tasks", {{"limit", "1"}}); }
 
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) override {
     if (!mirror_) return;

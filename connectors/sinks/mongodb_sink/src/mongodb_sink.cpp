@@ -22,7 +22,7 @@ bool is_own_id_the_key(const DescribedRows::Row& row, const Document& id) {
 }  // namespace
 
 void MongodbSink::open() {
-  check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
+  collections_.check(client_.emplace(settings_, context_));
   if (settings_.mode != Mode::kCdc) return;
   client_.reset();  // the target has its own
   const mirror::MirrorOptions options =

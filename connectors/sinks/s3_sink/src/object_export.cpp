@@ -58,7 +58,7 @@ class ObjectUpload {
   }
 
  private:
-  void with_retries(const std::function<void()>& request) const { check_connectivity(context_, settings_.connect.policy(), request); }
+  void with_retries(const std::function<void()>& request) const { retry_or_throw(context_, settings_.connect.policy(), request); }
 
   const SinkSettings& settings_;
   Context& context_;

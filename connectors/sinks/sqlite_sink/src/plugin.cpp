@@ -24,8 +24,7 @@ class SqliteSink final : public Sink {
   SqliteSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 
   void open() override {
-    check_connectivity(context_, config_.connect.policy(),
-                       [this] { target_.emplace(open_database(config_.path, /*creates=*/true, context_), config_.table); });
+    target_.emplace(open_database(config_.path, /*creates=*/true, context_), config_.table);
     // Readers of a new file then never wait for a job that keeps writing.
     if (!context_.is_one_off() && !config_.load.is_set && select_integer(*target_, "PRAGMA page_count") == 0)
       target_->run("PRAGMA journal_mode = WAL");

@@ -9,7 +9,8 @@ namespace sluice::airbyte {
 
 class AirbyteSource final : public taps::TapSource<Settings, AirbyteProtocol> {
  public:
-  static constexpr Descriptor kDescriptor{.id = "airbyte_source", .summary = "Runs an Airbyte source", .can_wait = true};
+  static constexpr Descriptor kDescriptor{
+      .id = "airbyte_source", .summary = "Runs an Airbyte source", .can_wait = true, .records = {.kind = RecordKind::kRows}};
   using TapSource::TapSource;
 };
 

@@ -46,10 +46,11 @@ bool is_update(JsonValue hit) {
 class ElasticsearchSource final : public PagedSource {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{.id = "elasticsearch_source", .summary = "Reads Elasticsearch or OpenSearch indexes"};
+  static constexpr Descriptor kDescriptor{
+      .id = "elasticsearch_source", .summary = "Reads Elasticsearch or OpenSearch indexes", .records = {.kind = RecordKind::kObjects}};
 
   ElasticsearchSource(const Settings& settings, Context& context)
-      : PagedSource(context, {.poll_interval = settings.poll_interval, .bookmarks = true}),
+      : PagedSource(context, settings.paging({.bookmarks = true})),
         settings_(settings),
         cluster_(settings_, context),
         rounds_left_(context.is_one_off() ? kOneOffRounds : 0) {}
@@ -59,10 +60,8 @@ class ElasticsearchSource final : public PagedSource {
     if (!settings_.check_keys) {
       for (const char* code : {kSharedIdCode, kUpdatedCode}) context().resolve_condition(code);
     }
-    check_connectivity(context(), settings_.connect.policy(), [this] {
-      cluster_.probe();
-      if (settings_.rows) rows_.set_mappings(cluster_.mappings());
-    });
+    cluster_.probe();
+    if (settings_.rows) rows_.set_mappings(cluster_.mappings());
   }
 
   Page fetch(const PageRequest& request) override {

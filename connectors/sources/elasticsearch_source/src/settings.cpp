@@ -19,8 +19,7 @@ void Settings::bind(Binding<Settings>& b) {
              "With `rows`, leave the values as they are stored, and send their mappings. A job sets it for `elasticsearch_sink`.");
   b.optional("check_keys", &Settings::check_keys, false,
              "Warn if documents share an ID or, without `rows`, if a document is updated. A job sets it for a sink that stores tables.");
-  b.optional("page_size", &Settings::page_size, 1000, {2, 10'000}, "Maximum documents per request.");
-  b.optional("poll_interval", &Settings::poll_interval, 5s, {10ms, 24h}, "Wait after all shards have been read.");
+  bind_paging(b, {.page_size = 1000});
   b.normalize([](Settings& settings) {
     require_several_requests(settings.max_requests_per_second);
     settings.validate_credentials("api_key", settings.api_key);

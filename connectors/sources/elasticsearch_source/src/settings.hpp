@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <cstdint>
 #include <string>
 
-#include <sluice/http/api.hpp>
+#include <sluice/paging/api.hpp>
 
 namespace sluice::elasticsearch_source {
 
-struct Settings : HttpApiSettings {
+struct Settings : PagedApiSettings {
   std::string index;
   std::string query;
   Secret api_key;
@@ -16,8 +15,6 @@ struct Settings : HttpApiSettings {
   bool index_in_key = false;
   bool keep_source = false;
   bool check_keys = false;
-  std::uint32_t page_size = 0;
-  Duration poll_interval{};
 
   static void bind(Binding<Settings>& b);  // NOLINT(bugprone-derived-method-shadowing-base-method)
 };

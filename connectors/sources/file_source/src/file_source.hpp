@@ -71,7 +71,8 @@ class FileSource final : public SplitSource {
                                           .max_batches_in_flight = 4,
                                           .state_version = kStateVersion,
                                           .node_local = true,
-                                          .bulk = true};
+                                          .bulk = true,
+                                          .records = {.kind = RecordKind::kObjects}};
   static constexpr std::array kActions{readers::kSurvey};
 
   FileSource(Config config, Context& context);

@@ -49,14 +49,12 @@ void HttpSource::connect() {
   }
   (void)request_at(settings_, at);
   set_bookmark({token_at(settings_, at), stored.repeats});
-  check_connectivity(context(), settings_.connect.policy(), [&] {
-    try {
-      load(at);
-    } catch (const ConnectorError& error) {
-      // A poll reports an expired page, because a reopened connector would forget the delay.
-      if (!is_expired(at, error.outcome())) throw;
-    }
-  });
+  try {
+    load(at);
+  } catch (const ConnectorError& error) {
+    // A poll reports an expired page, because a reopened connector would forget the delay.
+    if (!is_expired(at, error.outcome())) throw;
+  }
 }
 
 Page HttpSource::fetch(const PageRequest& request) {

@@ -21,7 +21,7 @@ namespace sluice::http_source {
 class HttpSource : public PagedSource {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{.id = "http_source", .summary = "Polls an HTTP API"};
+  static constexpr Descriptor kDescriptor{.id = "http_source", .summary = "Polls an HTTP API", .records = {.kind = RecordKind::kRows}};
 
   HttpSource(Config config, Context& context);
 

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include <sluice/http/api.hpp>
+#include <sluice/paging/api.hpp>
 #include <sluice/paging/counted_source.hpp>
 #include <sluice/paging/json_response.hpp>
 #include <sluice/plugin.hpp>
@@ -31,7 +31,7 @@ constexpr Code kCodes[] = {
     {"influxdb.repeated", CodeKind::kConflict, "The source has sent points again without a key, so a table may have them twice."},
     {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet, or its name is misspelt."}};
 
-struct Settings : HttpApiSettings {
+struct Settings : PagedApiSettings {
   std::string database;
   std::string retention_policy;
   std::string measurement;
@@ -40,8 +40,6 @@ struct Settings : HttpApiSettings {
   DateTimeSetting since;
   Duration delay{};
   Duration lookback{};
-  std::uint32_t page_size = 0;
-  Duration poll_interval{};
 
   static void bind(Binding<Settings>& b) {  // NOLINT(bugprone-derived-method-shadowing-base-method)
     using namespace std::chrono_literals;
@@ -55,8 +53,7 @@ struct Settings : HttpApiSettings {
     b.optional("delay", &Settings::delay, 20s, {0s, 8760h}, "Age at which a point is read. A one-off job does not wait.");
     b.optional("lookback", &Settings::lookback, 15min, {0s, CountedSource::kLookbackMax},
                "How long after `delay` a late point is still found.");
-    b.optional("page_size", &Settings::page_size, 5000, {2, 1'000'000}, "Points per request, unless more share one time.");
-    b.optional("poll_interval", &Settings::poll_interval, 10s, {10ms, 24h}, "Wait after all points have been read.");
+    bind_paging(b, {.page_size = 5000, .poll_interval = 10s}, 1'000'000);
     b.normalize([](Settings& settings) { require_several_requests(settings.max_requests_per_second); });
   }
 };
@@ -76,24 +73,22 @@ std::uint64_t length_of(std::int64_t from, std::int64_t to) {
 class InfluxdbSource final : public CountedSource {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{.id = "influxdb_source", .summary = "Reads an InfluxDB measurement"};
+  static constexpr Descriptor kDescriptor{
+      .id = "influxdb_source", .summary = "Reads an InfluxDB measurement", .records = {.kind = RecordKind::kObjects}};
 
   InfluxdbSource(const Settings& settings, Context& context)
       : CountedSource(context, {.poll_interval = settings.poll_interval,
                                 .delay = settings.delay,
                                 .lookback = settings.lookback,
                                 .backfill_code = "influxdb.backfill",
-                                .has_keys = settings.rows}),
+                                .has_keys = settings.rows,
+                                .page_size = settings.page_size}),
         settings_(settings),
         api_(settings, settings.database, context),
         from_(" FROM " + (settings.retention_policy.empty() ? "" : identifier(settings.retention_policy) + '.') +
               identifier(settings.measurement)) {}
 
  protected:
-  void connect() override {
-    check_connectivity(context(), settings_.connect.policy(), [this] { refresh(); });
-  }
-
   WindowCounts count_windows(std::int64_t from, std::int64_t to) override {
     WindowCounts counts;
     count_values(from, to, " GROUP BY time(10s) fill(none)", counts);
@@ -108,21 +103,17 @@ class InfluxdbSource final : public CountedSource {
     return total;
   }
 
-  // A page shrinks while its response is too large, and its range while that has too many files. Both grow back afterwards.
+  // The range of a page shrinks while it has too many files, and grows back afterwards.
   std::vector<Item> read(std::int64_t& from, std::int64_t to) override {
-    limit_ = std::min<std::size_t>(2 * limit_, settings_.page_size);
     for (;;) {
       const std::int64_t end = length_of(from, to) <= span_ ? to : from + static_cast<std::int64_t>(span_);
       try {
-        std::vector<Item> items = read_page(from, end, limit_);
+        std::vector<Item> items = read_page(from, end, current_page_size());
         if (from == end) span_ = span_ > INT64_MAX / 2 ? UINT64_MAX : 2 * span_;
         return items;
       } catch (const TooManyFiles&) {
         if (length_of(from, end) <= kSecond) throw;
         span_ = length_of(from, end) / 2;
-      } catch (const ConnectorError& error) {
-        if (error.outcome().code != "http.invalid_response" || limit_ < 4) throw;
-        limit_ /= 2;
       }
     }
   }
@@ -214,7 +205,6 @@ class InfluxdbSource final : public CountedSource {
   QueryApi api_;
   std::string from_;
   PointFormat format_;
-  std::size_t limit_ = settings_.page_size;
   std::uint64_t span_ = UINT64_MAX;  // the longest range of a page
 };
 

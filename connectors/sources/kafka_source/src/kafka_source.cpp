@@ -15,11 +15,8 @@ void KafkaSource::open(std::optional<std::string_view> state) {
     positions_.set_copies_topics();
     copier_.emplace(context_);
   }
-  check_connectivity(context_, settings_.connect.policy(), [this] {
-    consumer_.reset();
-    connected().check_access();
-    if (!has_stored_state_) consumer_->choose_first_offsets();
-  });
+  connected().check_access();
+  if (!has_stored_state_) consumer_->choose_first_offsets();
 }
 
 void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {

@@ -25,8 +25,11 @@ namespace sluice::kafka {
 class KafkaSource final : public Source {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{
-      .id = "kafka_source", .summary = "Reads records from Apache Kafka topics.", .max_batches_in_flight = 4, .bulk = true};
+  static constexpr Descriptor kDescriptor{.id = "kafka_source",
+                                          .summary = "Reads records from Apache Kafka topics.",
+                                          .max_batches_in_flight = 4,
+                                          .bulk = true,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   KafkaSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 

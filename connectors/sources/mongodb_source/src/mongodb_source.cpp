@@ -36,7 +36,7 @@ void MongodbSource::open(std::optional<std::string_view> state) {
   }
   position_.drop_excluded_copies(settings_);
   context_.set_finished(false);
-  check_connectivity(context_, settings_.connect.policy(), [this] { with_server([this] { start(); }); });
+  with_server([this] { start(); });
 }
 
 // The token precedes the list of collections and the copies, so the stream has every change that they miss.

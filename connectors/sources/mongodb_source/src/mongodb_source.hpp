@@ -25,7 +25,8 @@ class MongodbSource final : public Source {
                                           .max_batches_in_flight = 2,
                                           .bulk = true,
                                           .can_wait = true,
-                                          .drains = true};
+                                          .drains = true,
+                                          .records = {.kind = RecordKind::kObjects}};
   static constexpr auto kActions = TableSource::actions_with(debezium::kTopicSignals);
 
   MongodbSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}

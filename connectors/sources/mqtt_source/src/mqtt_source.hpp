@@ -33,8 +33,10 @@ struct SourceSettings : ClientSettings, GapSettings {
 class MqttSource final : public QueueSource {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{
-      .id = "mqtt_source", .summary = "Subscribes to MQTT topics in a persistent session.", .drains = true};
+  static constexpr Descriptor kDescriptor{.id = "mqtt_source",
+                                          .summary = "Subscribes to MQTT topics in a persistent session.",
+                                          .drains = true,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   MqttSource(Config settings, Context& context);
 

@@ -8,8 +8,7 @@ namespace sluice::mysql_cdc {
 void CdcSource::open(std::optional<std::string_view> state) {
   if (settings_.snapshot_only) {
     const auto view = [this] { return std::make_unique<ReadOnlyView>(settings_, context_); };
-    return one_time_.emplace(settings_, context_, cdc::OneTimeRead::Database{"mysql", kActionDialect, settings_.connect.policy(), view})
-        .open(state);
+    return one_time_.emplace(settings_, context_, cdc::OneTimeRead::Database{"mysql", kActionDialect, view}).open(state);
   }
   context_.set_finished(false);
   if (state && !cdc::OneTimeState::decode(*state)) {
@@ -19,7 +18,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
   }
   progress_.caught_up = progress_.stored.at_rest;
   progress_.reads_again = settings_.debezium.snapshot_always;
-  check_connectivity(context_, settings_.connect.policy(), [this] { Session(settings_, context_, progress_, board_).inspect(); });
+  Session(settings_, context_, progress_, board_).inspect();
 }
 
 void CdcSource::connect() {

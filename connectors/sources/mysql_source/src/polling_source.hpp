@@ -9,10 +9,12 @@ namespace sluice::mysql_source {
 class PollingSource final : public sql::Poller {
  public:
   using Config = Settings;
-  static constexpr Descriptor kDescriptor{.id = "mysql_source", .summary = "Polls MySQL or MariaDB tables or a query by cursor columns."};
+  static constexpr Descriptor kDescriptor{.id = "mysql_source",
+                                          .summary = "Polls MySQL or MariaDB tables or a query by cursor columns.",
+                                          .records = {.kind = RecordKind::kRows}};
 
   PollingSource(const Config& config, Context& context)
-      : Poller(config, config.connect, context, "mysql.polling_state"), config_(config), context_(context) {}
+      : Poller(config, context, "mysql.polling_state"), config_(config), context_(context) {}
 
  private:
   [[nodiscard]] Readers connect() override;

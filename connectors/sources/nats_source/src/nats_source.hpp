@@ -35,7 +35,10 @@ struct SourceSettings : ClientSettings, GapSettings {
 class NatsSource final : public QueueSource {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{.id = "nats_source", .summary = "Reads a NATS JetStream stream.", .max_batches_in_flight = 2};
+  static constexpr Descriptor kDescriptor{.id = "nats_source",
+                                          .summary = "Reads a NATS JetStream stream.",
+                                          .max_batches_in_flight = 2,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   NatsSource(Config settings, Context& context);
 

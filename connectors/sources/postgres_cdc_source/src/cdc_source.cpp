@@ -18,8 +18,7 @@ CdcSource::CdcSource(Config config, Context& context)
 void CdcSource::open(std::optional<std::string_view> state) {
   if (config_.snapshot_only) {
     const auto connect = [this] { return std::make_unique<ReadOnlyView>(config_, context_); };
-    return one_time_.emplace(config_, context_, cdc::OneTimeRead::Database{"postgres", kActionDialect, config_.connect.policy(), connect})
-        .open(state);
+    return one_time_.emplace(config_, context_, cdc::OneTimeRead::Database{"postgres", kActionDialect, connect}).open(state);
   }
   context_.set_finished(false);
   if (state && cdc::OneTimeState::decode(*state)) {
@@ -42,7 +41,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
   progress_.stored = progress_.state;
   progress_.caught_up = progress_.stored.at_rest;
   progress_.reads_again = config_.debezium.snapshot_always;
-  check_connectivity(context_, config_.connect.policy(), [this] { check_server(); });
+  check_server();
 }
 
 // Changes nothing on the server, since `doctor` runs it.

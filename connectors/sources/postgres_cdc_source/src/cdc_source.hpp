@@ -25,7 +25,8 @@ class CdcSource final : public Source {
                                           .max_batches_in_flight = 2,
                                           .bulk = true,
                                           .can_wait = true,
-                                          .drains = true};
+                                          .drains = true,
+                                          .records = {.kind = RecordKind::kChanges}};
   static constexpr auto kActions = cutover::with_action(
       cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals), cdc::kSampleRows), pg_dump::kMove);
 

@@ -11,10 +11,10 @@ namespace sluice::postgres {
 class PollingSource final : public sql::Poller {
  public:
   using Config = PollingConfig;
-  static constexpr Descriptor kDescriptor{.id = "postgres_source", .summary = "Polls a PostgreSQL table or query by cursor columns."};
+  static constexpr Descriptor kDescriptor{
+      .id = "postgres_source", .summary = "Polls a PostgreSQL table or query by cursor columns.", .records = {.kind = RecordKind::kRows}};
 
-  PollingSource(const Config& config, Context& context)
-      : Poller(config, config.connect, context, "postgres.state"), config_(config), context_(context) {}
+  PollingSource(const Config& config, Context& context) : Poller(config, context, "postgres.state"), config_(config), context_(context) {}
 
  private:
   [[nodiscard]] Readers connect() override;

@@ -33,7 +33,8 @@ class RandomSource final : public Source {
                                           .summary = "Generates random records at a given rate",
                                           .ordered = true,
                                           .max_batches_in_flight = 16,
-                                          .bulk = true};
+                                          .bulk = true,
+                                          .records = {.kind = RecordKind::kBytes}};
 
   RandomSource(const Config& config, Context& context);
 

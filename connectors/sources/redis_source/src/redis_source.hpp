@@ -40,8 +40,10 @@ struct SourceSettings : ClientSettings, GapSettings {
 class RedisSource final : public QueueSource {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{
-      .id = "redis_source", .summary = "Reads a Redis stream in a consumer group.", .max_batches_in_flight = 2};
+  static constexpr Descriptor kDescriptor{.id = "redis_source",
+                                          .summary = "Reads a Redis stream in a consumer group.",
+                                          .max_batches_in_flight = 2,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   RedisSource(Config settings, Context& context);
 

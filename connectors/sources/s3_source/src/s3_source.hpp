@@ -43,7 +43,8 @@ struct Scan {
 class S3Source final : public Source {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{.id = "s3_source", .summary = "Reads the lines of new objects in an S3 bucket"};
+  static constexpr Descriptor kDescriptor{
+      .id = "s3_source", .summary = "Reads the lines of new objects in an S3 bucket", .records = {.kind = RecordKind::kObjects}};
   static constexpr std::array kActions{readers::kSurvey};
 
   S3Source(Config settings, Context& context) : settings_(std::move(settings)), context_(context), client_(settings_, context) {}

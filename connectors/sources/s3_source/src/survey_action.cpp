@@ -12,7 +12,7 @@ std::string S3Source::act_detached(const Config& settings, Context& context, con
   Client client(settings, context);
   // The host does not repeat an action, so one failed request must not end a long survey.
   const auto with_retries = [&](const std::function<void()>& call) {
-    check_connectivity(context, RetryKeys{.max_attempts = 8}.policy(), call);
+    retry_or_throw(context, RetryKeys{.max_attempts = 8}.policy(), call);
   };
   with_retries([&] { client.check_access(settings.prefix); });
   parquet::PartitionTypes partition_types;

@@ -9,7 +9,8 @@ namespace sluice::singer {
 
 class SingerSource final : public taps::TapSource<Settings, SingerProtocol> {
  public:
-  static constexpr Descriptor kDescriptor{.id = "singer_source", .summary = "Runs a Singer tap", .can_wait = true};
+  static constexpr Descriptor kDescriptor{
+      .id = "singer_source", .summary = "Runs a Singer tap", .can_wait = true, .records = {.kind = RecordKind::kRows}};
   using TapSource::TapSource;
 };
 

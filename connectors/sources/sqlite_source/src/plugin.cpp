@@ -34,7 +34,8 @@ class SqliteSource final : public Source {
                                           .summary = "Reads a table, view or query of a SQLite file once.",
                                           .node_local = true,
                                           .bulk = true,
-                                          .can_wait = true};
+                                          .can_wait = true,
+                                          .records = {.kind = RecordKind::kObjects}};
   static constexpr std::array kActions{Action{"survey", "Lists the columns of the result", ActionKind::kDetached, false}};
 
   SqliteSource(Config config, Context& context) : config_(std::move(config)), context_(context) {}

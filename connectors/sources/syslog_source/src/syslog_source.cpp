@@ -24,8 +24,8 @@ void SyslogSource::open(std::optional<std::string_view> state) {
   }
   if (state) gaps_.restore(state->substr(state->find('\n') + 1));
   has_state_ = state.has_value();
-  check_connectivity(context_, settings_.connect.policy(), [this] { listener_.emplace(settings_, context_, inbox_, gaps_); });
-  // After the check, so that repeated attempts to open count the gap once.
+  listener_.emplace(settings_, context_, inbox_, gaps_);
+  // After the listener has started, so that repeated attempts to open count the gap once.
   if (drain_unfinished) gaps_.add("the last stop ended before the received messages were stored, so some may be lost");
   context_.log(LogLevel::kInfo, fmt::format("listening on {} port {}", settings_.address, settings_.port));
 }

@@ -18,7 +18,8 @@ class SyslogSource final : public Source {
                                           .summary = "Receives syslog messages over UDP, TCP or TLS.",
                                           .max_batches_in_flight = 2,
                                           .node_local = true,
-                                          .drains = true};
+                                          .drains = true,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   SyslogSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 

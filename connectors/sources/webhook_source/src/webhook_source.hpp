@@ -23,7 +23,8 @@ class WebhookSource final : public PushSource {
                                           .summary = "Receives records by HTTP POST and responds once they are stored",
                                           // Requests that arrive during an fsync then all share the next one.
                                           .max_batches_in_flight = 1,
-                                          .node_local = true};
+                                          .node_local = true,
+                                          .records = {.kind = RecordKind::kObjects}};
 
   WebhookSource(const Config& config, Context& context);
 

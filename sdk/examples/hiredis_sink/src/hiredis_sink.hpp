@@ -25,12 +25,10 @@ class HiredisSink final : public sluice::Sink {
 
   HiredisSink(Config config, sluice::Context& context) : config_(std::move(config)), context_(context) {}
 
-  void open() override {
-    sluice::check_connectivity(context_, config_.connect.policy(), [this] {
-      redis_.reset(redisConnectWithTimeout(config_.host.c_str(), config_.port, {.tv_sec = 0, .tv_usec = 900'000}));
-      if (!redis_ || redis_->err != 0 || redisSetTimeout(redis_.get(), {.tv_sec = 30, .tv_usec = 0}) != REDIS_OK) fail();
-      command("HLEN %b", config_.hash.data(), config_.hash.size());
-    });
+  void connect() {
+    redis_.reset(redisConnectWithTimeout(config_.host.c_str(), config_.port, {.tv_sec = 0, .tv_usec = 900'000}));
+    if (!redis_ || redis_->err != 0 || redisSetTimeout(redis_.get(), {.tv_sec = 30, .tv_usec = 0}) != REDIS_OK) fail();
+    command("HLEN %b", config_.hash.data(), config_.hash.size());
   }
 
   void write(const sluice::Batch& batch, sluice::WriteResult& result) override {

@@ -13,6 +13,7 @@ inline constexpr std::string_view kConnectColumnsHeader = "sluice.columns";  // 
 inline constexpr std::string_view kTypesHeader = "sluice.types";             // a struct in the text form of Type
 inline constexpr std::string_view kTableSchemaHeader = "sluice.schema";      // a TableSchema; it overrides the three above
 inline constexpr std::string_view kRowSchemaHeader = "sluice.row_schema";    // a checksum of the columns
+inline constexpr std::string_view kWholeRowHeader = "sluice.whole_row";      // the row also has no value for the fields that it lacks
 
 // How the values are encoded.
 inline constexpr std::string_view kValuesHeader = "sluice.values";

@@ -53,7 +53,7 @@ class MirrorSink final : public Sink {
   MirrorSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 
   void open() override {
-    check_connectivity(context_, config_.connect.policy(), [this] { target_ = std::make_unique<T>(config_, context_); });
+    target_ = std::make_unique<T>(config_, context_);
     MirrorOptions options;
     options.create_tables = config_.create_tables;
     options.follow_migrations = options.rename_tables = config_.follow_migrations;

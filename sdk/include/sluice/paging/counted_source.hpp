@@ -35,6 +35,7 @@ class CountedSource : public PagedSource {
     const char* backfill_code;
     // Whether a repeated item replaces the earlier one. If not, only the first run of a one-off job reads future values.
     bool has_keys = false;
+    std::uint32_t page_size = PagingOptions{}.page_size;  // read asks for current_page_size() items
   };
   // The keys are the starts of the windows, which are multiples of kWindow.
   using WindowCounts = std::map<std::int64_t, std::int64_t, std::greater<>>;
@@ -54,6 +55,7 @@ class CountedSource : public PagedSource {
   // Runs when a read is planned that emits earlier items again.
   virtual void on_repeat() {}
 
+  void connect() override { refresh(); }
   Page fetch(const PageRequest& request) final;
 
  private:

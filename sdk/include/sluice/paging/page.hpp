@@ -91,4 +91,11 @@ class PageTokenExpired : public ConnectorError {
   PageTokenExpired() : ConnectorError("paging.token_expired", "the back end no longer accepts the page token") {}
 };
 
+// Thrown by fetch or fetch_children, as HttpApi does, when a response exceeds a limit. The source asks for half as many items, and returns
+// to its page size later. It reports the error if the page cannot shrink.
+class PageTooLarge : public ConnectorError {
+ public:
+  using ConnectorError::ConnectorError;
+};
+
 }  // namespace sluice

@@ -46,8 +46,11 @@ class PagedSource : public Source {
   PagedSource(Context& context, PagingOptions options);
   [[nodiscard]] Context& context() const { return context_; }
 
-  // Runs the connectivity check; see check_connectivity.
-  virtual void connect() = 0;
+  // Makes one attempt of the connectivity check, which the SDK retries. By default it fetches a small page and discards it. An override
+  // must also make a request that needs the credentials, for example by calling this function.
+  virtual void connect();
+  // The page size of the current request, which is below PagingOptions::page_size after a PageTooLarge.
+  [[nodiscard]] std::uint32_t current_page_size() const;
   // Makes one request and changes nothing in the back end. The daemon retries after any error of outcome.hpp except FatalError and
   // ConfigError. A RecordError stops the source too, unless it has an HTTP status or is about invalid JSON; use Item::problem instead.
   [[nodiscard]] virtual Page fetch(const PageRequest& request) = 0;

@@ -70,7 +70,7 @@ Capture::Capture(const Settings& settings, const cdc::CaptureSettings& emitter_s
 
 void Capture::open() {
   context_.set_finished(false);
-  check_connectivity(context_, settings_.connect.policy(), [this] { with_server([] {}); });
+  with_server([] {});
 }
 
 void Capture::with_server(const std::function<void()>& work) {

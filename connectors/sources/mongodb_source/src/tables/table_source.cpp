@@ -30,9 +30,7 @@ TableSource::TableSource(const Settings& settings, Context& context)
 void TableSource::open(std::optional<std::string_view> state) {
   if (!settings_.snapshot_only) return capture_.emplace(settings_, emitter_settings_, context_, rows_, state).open();
   const auto view = [this] { return std::make_unique<OneTimeView>(settings_, context_, rows_); };
-  one_time_
-      .emplace(emitter_settings_, context_,
-               cdc::OneTimeRead::Database{"mongodb", kActionDialect, settings_.connect.policy(), view, /*has_snapshots=*/false})
+  one_time_.emplace(emitter_settings_, context_, cdc::OneTimeRead::Database{"mongodb", kActionDialect, view, /*has_snapshots=*/false})
       .open(state);
 }
 
