@@ -10,13 +10,14 @@
 #include <sluice/testing/fault_proxy.hpp>
 #include <sluice/testing/loopback_server.hpp>
 #include <sluice/testing/plugin_subject.hpp>
+#include <sluice/testing/story.hpp>
 
 namespace {
 
 using namespace sluice::testing;
 
 // TODO(connector-author): respond as your API does, or forward the proxy to a real server and read that in `stored`.
-class StandIn : public WithProxy<PluginSinkSubject<kNoFailures>> {
+class StandIn : public WithProxy<PluginSinkSubject<kNoFailures>>, public SinkStory {
  public:
   StandIn() { proxy_.forward_to("127.0.0.1", server_.port()); }
 
@@ -26,15 +27,29 @@ class StandIn : public WithProxy<PluginSinkSubject<kNoFailures>> {
     return stored_;
   }
   void refuse(const std::string& payload) override { refused_ = payload; }
+  std::vector<StoryItem> stored_items() override {
+    std::vector<StoryItem> items;
+    sluice::JsonDocument document;
+    for (const std::string& data : stored()) items.push_back(StoryItem::of(document.parse(data)));
+    return items;
+  }
+
+  int outages = 0;  // so many of the next requests fail
 
  private:
   HttpReply respond(const HttpSeen& request) {
+    if (outages > 0) {
+      --outages;
+      return {.status = 503};
+    }
     if (request.method != "POST" || request.target != "/events") return {.status = 404};
     sluice::JsonDocument document;
     std::vector<std::string> events;
     try {
       for (const sluice::JsonValue event : document.parse(request.body)) {
-        if (events.emplace_back(event["data"].text()) == refused_) return {.status = 422};
+        std::string& data = events.emplace_back(event["data"].text());
+        if (event["data"].kind() == sluice::JsonKind::kObject) event["data"].append_json(data);
+        if (data == refused_) return {.status = 422};
       }
     } catch (const sluice::RecordError& invalid_json) {
       return {.status = 400, .body = invalid_json.what()};
@@ -49,6 +64,20 @@ class StandIn : public WithProxy<PluginSinkSubject<kNoFailures>> {
   std::string refused_;
   LoopbackServer server_{[this](const HttpSeen& request) { return respond(request); }};
 };
+
+// An update, a removed field, an old time, and values that change easily. Override replaces_rows if your sink accepts rows.
+TEST(SinkTemplateTest, PlaysTheStory) {
+  StandIn api;
+  EXPECT_EQ(play_story(api, api), Findings{});
+}
+
+TEST(SinkTemplateTest, RetriesTheConnectivityCheckAndThenGivesUp) {
+  StandIn api;
+  api.outages = 2;
+  EXPECT_FALSE(api.make().open(api.config()));
+  api.outages = 3;
+  EXPECT_EQ(api.make().open(api.config()).value_or(sluice::Outcome{}).http_status, 503);
+}
 
 TEST(SinkTemplateTest, StoresJsonAndRejectsATombstone) {
   StandIn api;

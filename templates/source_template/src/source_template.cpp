@@ -14,7 +14,8 @@ class SourceTemplate final : public sluice::PagedSource {
                                                   .summary = "Reads the items of a paged JSON API",
                                                   .records = {.kind = sluice::RecordKind::kRows, .key = "id", .time = "updated"}};
 
-  SourceTemplate(const Config& config, sluice::Context& context) : PagedSource(context, config.paging()), api_(config, context) {}
+  SourceTemplate(const Config& config, sluice::Context& context)  // the look-back finds items that appear late, behind the cursor
+      : PagedSource(context, config.paging({.cursor_lookback = std::chrono::minutes(1)})), api_(config, context) {}
 
   // The connectivity check is a first `fetch`, which the SDK retries with this policy.
   static sluice::RetryPolicy connect_policy(const Config& config) { return config.connect.policy(); }

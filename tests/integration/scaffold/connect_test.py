@@ -16,7 +16,7 @@ from tests.support.demo import DemoDaemon
 from tests.support.waiting import wait_for
 
 KINDS = ("sink", "source")
-ROWS = [{"id": number, "name": "tea"} for number in (1, 2, 3)]
+ROWS = [{"id": number, "updated": number, "name": "tea"} for number in (1, 2, 3)]
 
 
 class Handler(http.server.BaseHTTPRequestHandler):

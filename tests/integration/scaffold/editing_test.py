@@ -12,7 +12,7 @@ from tests.integration.scaffold import scaffold_test
 from tests.support.command_line import BUILD, main
 
 NAME = "sqlite3"
-LINES_MAX = 90
+LINES_MAX = 45
 
 
 class Editing(unittest.TestCase):

@@ -20,6 +20,7 @@ SURROUNDINGS = {
     "json_document.hpp": "void bind(std::string_view, std::string_view);\nvoid write(const sluice::Record& record) {\n@}",
     "json_writer.hpp": "void write(std::string_view id) {\n@}",
     "line_decoder.hpp": "void use(std::string_view);\nvoid read(sluice::LineDecoder& decoder, std::string_view chunk) {\n@}",
+    "record_shape.hpp": "struct Holder { sluice::RecordShape records; } holder{\n@};",
     "settings/times.hpp": "struct Settings { sluice::DateTimeSetting since; };\nvoid bind(sluice::Binding<Settings>& b) {\n@}",
 }
 # Their indented comments are tables or outlines.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
+#include <array>
 #include <cstdint>
 #include <limits>
 #include <stdexcept>
@@ -34,6 +35,19 @@ TEST_F(JsonWriting, SeparatesMembersAndElements) {
   json_.begin_object().key("a").begin_array().end_array().key("b").begin_array().begin_object().end_object().null().boolean(true);
   json_.begin_array().number(1).end_array().end_array().key("c").raw("{}").end_object();
   EXPECT_EQ(out_, R"({"a":[],"b":[{},null,true,[1]],"c":{}})");
+}
+
+TEST_F(JsonWriting, SeparatesPreparedParts) {
+  json_.begin_object().raw_members("{}").raw_members(R"({"a":1,"b":2})").raw_key(R"("c")").next_value() += "3";
+  json_.raw_members("{}").key("d").strings(std::array{"x", "y"}).end_object();
+  EXPECT_EQ(out_, R"({"a":1,"b":2,"c":3,"d":["x","y"]})");
+  EXPECT_THROW(json_.begin_object().raw_members("[1]"), std::logic_error);
+}
+
+TEST_F(JsonWriting, PassesOtherBytesOnlyIfUnchecked) {
+  EXPECT_THROW(json_.string("\xff"), RecordError);
+  JsonWriter(out_, JsonWriter::Text::kUnchecked).string("\xff");
+  EXPECT_EQ(out_, "\"\xff\"");
 }
 
 TEST_F(JsonWriting, WritesJsonLines) {
