@@ -9,6 +9,7 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/numbers.hpp>
@@ -20,7 +21,6 @@ constexpr std::size_t kObjectIdDigits = 24;
 constexpr std::uint32_t kUuidBytes = 16;
 constexpr int kKeyNestingMax = 32;
 constexpr std::string_view kOpaqueKeyStart = R"({"$bson":")";
-constexpr std::string_view kOpaqueKeyEnd = R"("})";
 
 std::string_view as_text(const std::uint8_t* data, std::size_t size) {
   return {reinterpret_cast<const char*>(data), size};
@@ -39,20 +39,27 @@ bool is_own_key(std::string_view text) {
          !values::split_number(text, values::NumberSyntax::kJson);
 }
 
-bool append_key_string(std::string_view text, std::string& out) {
-  if (!is_utf8(text) || text.find('\0') != std::string_view::npos) return false;
-  append_json_string(text, out);
-  return true;
+bool is_key_text(std::string_view text) {
+  return is_utf8(text) && text.find('\0') == std::string_view::npos;
 }
 
-bool append_key_double(double number, std::string& out) {
+bool write_key_string(std::string_view text, JsonWriter& json) {
+  json.string(text);
+  return is_key_text(text);
+}
+
+void write_tagged(std::string_view tag, std::string_view text, JsonWriter& json) {
+  json.begin_object().key(tag).string(text).end_object();
+}
+
+bool write_key_double(double number, JsonWriter& json) {
   constexpr double kInt64End = 0x1p63;
   if (number >= -kInt64End && number < kInt64End && number == std::trunc(number)) {
-    out += std::to_string(static_cast<std::int64_t>(number));
+    json.number(static_cast<std::int64_t>(number));
   } else if (std::isfinite(number)) {
-    out += fmt::to_string(number);
+    json.raw(fmt::to_string(number));  // stored keys have this notation, which differs from JsonWriter's
   } else {
-    out += fmt::format(R"({{"$numberDouble":"{}"}})", std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity");
+    write_tagged("$numberDouble", std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity", json);
   }
   return std::fpclassify(number) != FP_SUBNORMAL;
 }
@@ -64,79 +71,85 @@ std::string decimal_text(const bson_decimal128_t& number) {
 }
 
 // BSON can hold a significand of 35 digits, which the driver prints but does not parse to the same text.
-bool append_key_decimal(const bson_decimal128_t& number, std::string& out) {
+bool write_key_decimal(const bson_decimal128_t& number, JsonWriter& json) {
   const std::string text = decimal_text(number);
   const std::optional<std::int64_t> whole = values::parse_integer(text);
-  out += whole ? std::to_string(*whole) : fmt::format(R"({{"$numberDecimal":"{}"}})", text);
+  if (whole) {
+    json.number(*whole);
+  } else {
+    write_tagged("$numberDecimal", text, json);
+  }
   bson_decimal128_t parsed{};
   return whole || (bson_decimal128_from_string(text.c_str(), &parsed) && decimal_text(parsed) == text);
 }
 
-bool append_key_binary(const bson_value_t& value, std::string& out) {
+bool write_key_binary(const bson_value_t& value, JsonWriter& json) {
   const auto& binary = value.value.v_binary;
   const std::string_view bytes = as_text(binary.data, binary.data_len);
   if (binary.subtype == BSON_SUBTYPE_UUID && binary.data_len == kUuidBytes) {
     std::string digits;
     values::append_hex(bytes, digits);
     for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) digits.insert(hyphen, 1, '-');
-    out += fmt::format(R"({{"$uuid":"{}"}})", digits);
+    write_tagged("$uuid", digits, json);
   } else {
-    out +=
-        fmt::format(R"({{"$binary":{{"base64":"{}","subType":"{:02x}"}}}})", base64_encode(bytes), static_cast<unsigned>(binary.subtype));
+    json.begin_object().key("$binary").begin_object().key("base64").string(base64_encode(bytes));
+    json.key("subType").string(fmt::format("{:02x}", static_cast<unsigned>(binary.subtype))).end_object().end_object();
   }
   return !bytes.empty() && binary.subtype != BSON_SUBTYPE_BINARY_DEPRECATED;
 }
 
-bool append_key_json(const bson_value_t& value, int depth, std::string& out);
+bool write_key_json(const bson_value_t& value, int depth, JsonWriter& json);
 
-bool append_key_members(const bson_value_t& value, int depth, std::string& out) {
+bool write_key_members(const bson_value_t& value, int depth, JsonWriter& json) {
   const bool is_array = value.value_type == BSON_TYPE_ARRAY;
   bson_iter_t member;
   if (depth > kKeyNestingMax || !bson_iter_init_from_data(&member, value.value.v_doc.data, value.value.v_doc.data_len)) return false;
-  out += is_array ? '[' : '{';
-  for (const std::size_t start = out.size(); bson_iter_next(&member);) {
-    if (out.size() > start) out += ',';
+  is_array ? json.begin_array() : json.begin_object();
+  while (bson_iter_next(&member)) {
     if (const std::string_view name = bson_iter_key(&member); !is_array) {
-      if (name.starts_with('$') || !append_key_string(name, out)) return false;
-      out += ':';
+      if (name.starts_with('$') || !is_key_text(name)) return false;
+      json.key(name);
     }
-    if (!append_key_json(*bson_iter_value(&member), depth + 1, out)) return false;
+    if (!write_key_json(*bson_iter_value(&member), depth + 1, json)) return false;
   }
-  out += is_array ? ']' : '}';
+  is_array ? json.end_array() : json.end_object();
   return member.err_off == 0;
 }
 
-// Appends Extended JSON. Returns false if the driver could not read the same value back.
-bool append_key_json(const bson_value_t& value, int depth, std::string& out) {
+// Writes Extended JSON. Returns false if the driver could not read the same value back; the text may then be incomplete.
+bool write_key_json(const bson_value_t& value, int depth, JsonWriter& json) {
   const auto& v = value.value;
   switch (value.value_type) {
     case BSON_TYPE_UTF8:
-      return append_key_string({v.v_utf8.str, v.v_utf8.len}, out);
+      return write_key_string({v.v_utf8.str, v.v_utf8.len}, json);
     case BSON_TYPE_DOUBLE:
-      return append_key_double(v.v_double, out);
+      return write_key_double(v.v_double, json);
     case BSON_TYPE_BINARY:
-      return append_key_binary(value, out);
+      return write_key_binary(value, json);
     case BSON_TYPE_DOCUMENT:
     case BSON_TYPE_ARRAY:
-      return append_key_members(value, depth, out);
+      return write_key_members(value, depth, json);
     case BSON_TYPE_INT32:
     case BSON_TYPE_INT64:
-      out += std::to_string(value.value_type == BSON_TYPE_INT32 ? v.v_int32 : v.v_int64);
+      json.number(value.value_type == BSON_TYPE_INT32 ? v.v_int32 : v.v_int64);
       return true;
     case BSON_TYPE_DECIMAL128:
-      return append_key_decimal(v.v_decimal128, out);
-    case BSON_TYPE_OID:
-      values::append_hex(as_text(v.v_oid.bytes, sizeof v.v_oid.bytes), out += R"({"$oid":")");
-      out += R"("})";
+      return write_key_decimal(v.v_decimal128, json);
+    case BSON_TYPE_OID: {
+      std::string digits;
+      values::append_hex(as_text(v.v_oid.bytes, sizeof v.v_oid.bytes), digits);
+      write_tagged("$oid", digits, json);
       return true;
+    }
     case BSON_TYPE_DATE_TIME:
-      out += fmt::format(R"({{"$date":{{"$numberLong":"{}"}}}})", v.v_datetime);
+      write_tagged("$numberLong", std::to_string(v.v_datetime), json.begin_object().key("$date"));
+      json.end_object();
       return true;
     case BSON_TYPE_BOOL:
-      out += v.v_bool ? "true" : "false";
+      json.boolean(v.v_bool);
       return true;
     case BSON_TYPE_NULL:
-      out += "null";
+      json.null();
       return true;
     default:
       return false;
@@ -170,7 +183,8 @@ std::string parse_key(std::string_view key) {
     key.remove_prefix(kOpaqueKeyStart.size());
     return base64_decode(key.substr(0, key.find('"'))).value_or("");
   }
-  const std::string json = fmt::format(R"({{"_id":{}}})", key);
+  std::string json;
+  JsonWriter(json).begin_object().key("_id").raw(key).end_object();
   bson_t* const parsed = bson_new_from_json(reinterpret_cast<const std::uint8_t*>(json.data()), std::ssize(json), nullptr);
   if (parsed == nullptr) return "";
   std::string bytes(as_text(bson_get_data(parsed), parsed->len));
@@ -186,8 +200,10 @@ std::string key_of_id(const bson_value_t& id) {
     values::append_hex(as_text(id.value.v_oid.bytes, sizeof id.value.v_oid.bytes), key);
   } else if (id.value_type == BSON_TYPE_UTF8 && is_own_key({id.value.v_utf8.str, id.value.v_utf8.len})) {
     key.assign(id.value.v_utf8.str, id.value.v_utf8.len);
-  } else if (!append_key_json(id, 0, key)) {
-    key.assign(kOpaqueKeyStart).append(base64_encode(id_document(id))).append(kOpaqueKeyEnd);
+  } else if (JsonWriter json(key, JsonWriter::Text::kUnchecked); !write_key_json(id, 0, json)) {
+    key.clear();
+    JsonWriter opaque(key, JsonWriter::Text::kUnchecked);
+    write_tagged("$bson", base64_encode(id_document(id)), opaque);
   }
   return key;
 }

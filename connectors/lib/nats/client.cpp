@@ -4,6 +4,8 @@
 #include <random>
 #include <utility>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/nats/credentials.hpp"
 
 namespace sluice::nats {
@@ -32,8 +34,8 @@ void ClientSettings::validate_client() const {
   if (!credentials.empty()) (void)Credentials(credentials.reveal());
 }
 
-void append_member(std::string_view name, std::string_view value, std::string& json) {
-  if (!value.empty()) append_json_string(value, json.append(",\"").append(name).append("\":"));
+void write_unless_empty(std::string_view name, std::string_view value, JsonWriter& json) {
+  if (!value.empty()) json.key(name).string(value);
 }
 
 Client::Client(const ClientSettings& settings, const Context& context)
@@ -56,18 +58,22 @@ Client::Client(const ClientSettings& settings, const Context& context)
 }
 
 void Client::log_in(const ClientSettings& settings, std::string_view nonce) {
-  output_ = R"(CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true,"lang":"cpp")";
-  append_member("name", "sluice-" + std::string(context_.connector_key()), output_);
-  append_member("user", settings.username, output_);
-  append_member("pass", settings.password.reveal(), output_);
-  append_member("auth_token", settings.token.reveal(), output_);
+  output_ = "CONNECT ";
+  JsonWriter json(output_, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("verbose").boolean(false).key("pedantic").boolean(false).key("headers").boolean(true);
+  json.key("no_responders").boolean(true).key("lang").string("cpp");
+  write_unless_empty("name", "sluice-" + std::string(context_.connector_key()), json);
+  write_unless_empty("user", settings.username, json);
+  write_unless_empty("pass", settings.password.reveal(), json);
+  write_unless_empty("auth_token", settings.token.reveal(), json);
   if (!settings.credentials.empty()) {
     const Credentials credentials(settings.credentials.reveal());
-    append_member("jwt", credentials.jwt(), output_);
-    if (credentials.jwt().empty()) append_member("nkey", credentials.public_key(), output_);
-    append_member("sig", credentials.sign(nonce), output_);
+    write_unless_empty("jwt", credentials.jwt(), json);
+    if (credentials.jwt().empty()) write_unless_empty("nkey", credentials.public_key(), json);
+    write_unless_empty("sig", credentials.sign(nonce), json);
   }
-  output_.append("}\r\nSUB ").append(inbox_).append("* 1\r\nPING\r\n");
+  json.end_object();
+  output_.append("\r\nSUB ").append(inbox_).append("* 1\r\nPING\r\n");
   expect(Frame::Kind::kPong);
 }
 

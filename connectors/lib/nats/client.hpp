@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/nats/protocol.hpp"
 #include "connectors/lib/net/socket.hpp"
@@ -26,8 +27,8 @@ struct ClientSettings : BrokerSettings {
   void validate_client() const;
 };
 
-// Appends `,"name":"value"` to a JSON object, unless the value is empty.
-void append_member(std::string_view name, std::string_view value, std::string& json);
+// Writes a member of the open object, unless the value is empty.
+void write_unless_empty(std::string_view name, std::string_view value, JsonWriter& json);
 
 // An authenticated connection with one inbox for all responses. Failures throw ConnectorError, after which the client is unusable. A
 // returned frame or JSON value is valid until the next one.

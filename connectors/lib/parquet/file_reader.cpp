@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/change/table.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/parquet/library.hpp"
 
@@ -122,15 +123,16 @@ bool FileReader::load() {
 void FileReader::describe_rows() {
   TableSchema table = table_of(view_->type(nanoseconds_.reader != nullptr ? &nanoseconds_.schema : nullptr));
   partition_json_.clear();
+  JsonWriter partitions(partition_json_, JsonWriter::Text::kUnchecked);
+  partitions.begin_object();
   for (const PartitionColumn& partition : partitions_) {
     // Hive writes the names of directories in lower case.
     const auto has_name = [&](const TableColumn& column) { return ::strcasecmp(column.name.c_str(), partition.column.name.c_str()) == 0; };
     if (std::ranges::any_of(table.columns, has_name)) continue;
-    if (!table.columns.empty()) partition_json_ += ',';
-    append_json_string(partition.column.name, partition_json_);
-    partition_json_.append(":").append(partition.json);
+    partitions.key(partition.column.name).raw(partition.json);
     table.columns.push_back(partition.column);
   }
+  partitions.end_object();
   table_schema_ = format_table_schema(table);
 }
 
@@ -148,8 +150,7 @@ std::vector<std::string_view> FileReader::json_nulls() const {
 
 std::string_view FileReader::json() {
   json_.clear();
-  view_->append(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);
-  if (!partition_json_.empty()) json_.insert(json_.size() - 1, partition_json_);
+  view_->append_row(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), partition_json_, scratch_, json_);
   return json_;
 }
 

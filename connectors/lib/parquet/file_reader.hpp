@@ -80,7 +80,7 @@ class FileReader {
   std::string json_;
   std::string table_schema_;
   std::vector<PartitionColumn> partitions_;
-  std::string partition_json_;  // the last members of each row
+  std::string partition_json_ = "{}";  // has the last members of each row
 };
 
 }  // namespace sluice::parquet

@@ -11,6 +11,7 @@
 #include <stdexcept>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
 
@@ -86,8 +87,7 @@ int take_parameter(std::string_view& text, int fallback) {
 JsonView::JsonView(const ArrowSchema& schema, const ArrowArray& array, const ArrowArray* nanoseconds)
     : array_(&array), nanoseconds_(nanoseconds), name_(schema.name != nullptr ? schema.name : "") {
   if (!is_utf8(name_)) throw std::runtime_error("a column name is not valid UTF-8");
-  append_json_string(name_, label_);
-  label_ += ':';
+  append_json_string(name_, quoted_name_);
   read_format(schema.format);
   const std::string_view extension = extension_name(schema.metadata);
   if (form_ == Form::kText && extension == "arrow.json") form_ = Form::kJson;
@@ -318,32 +318,43 @@ void JsonView::append_quoted(std::int64_t slot, std::string& out) const {
   out += '"';
 }
 
+void JsonView::write_members(std::int64_t slot, JsonDocument& scratch, JsonWriter& json) const {
+  for (const JsonView& member : children_) member.append(slot, scratch, json.raw_key(member.quoted_name_).next_value());
+}
+
 void JsonView::append_container(std::int64_t slot, JsonDocument& scratch, std::string& out) const {
-  const bool is_object = form_ == Form::kStruct || (form_ == Form::kMap && children_[0].children_[0].form_ == Form::kText);
-  out += is_object ? '{' : '[';
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
   if (form_ == Form::kStruct) {
-    for (const JsonView& member : children_) {
-      out += member.label_;
-      member.append(slot, scratch, out);
-      out += ',';
-    }
-  } else {
-    const JsonView& element = children_[0];
-    for (auto [at, end] = range_at(slot); at < end; ++at) {
-      if (form_ == Form::kList) {
-        element.append(at, scratch, out);
-      } else {
-        if (!is_object) out += '[';
-        element.children_[0].append(at + element.array_->offset, scratch, out);
-        out += is_object ? ':' : ',';
-        element.children_[1].append(at + element.array_->offset, scratch, out);
-        if (!is_object) out += ']';
-      }
-      out += ',';
+    write_members(slot, scratch, json.begin_object());
+    json.end_object();
+    return;
+  }
+  const JsonView& element = children_[0];
+  const bool is_object = form_ == Form::kMap && element.children_[0].form_ == Form::kText;
+  is_object ? json.begin_object() : json.begin_array();
+  std::string key;
+  for (auto [at, end] = range_at(slot); at < end; ++at) {
+    const std::int64_t entry = at + element.array_->offset;
+    if (form_ == Form::kList) {
+      element.append(at, scratch, json.next_value());
+    } else if (is_object) {
+      key.clear();
+      element.children_[0].append(entry, scratch, key);
+      element.children_[1].append(entry, scratch, json.raw_key(key).next_value());
+    } else {
+      element.children_[0].append(entry, scratch, json.begin_array().next_value());
+      element.children_[1].append(entry, scratch, json.next_value());
+      json.end_array();
     }
   }
-  if (out.back() == ',') out.pop_back();
-  out += is_object ? '}' : ']';
+  is_object ? json.end_object() : json.end_array();
+}
+
+void JsonView::append_row(std::int64_t index, std::string_view more, JsonDocument& scratch, std::string& out) const {
+  if (form_ != Form::kStruct || is_null(index)) return append(index, scratch, out);
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  write_members(index + array_->offset, scratch, json.begin_object());
+  json.raw_members(more).end_object();
 }
 
 bool JsonView::is_null(std::int64_t index) const {

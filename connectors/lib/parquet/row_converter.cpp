@@ -10,6 +10,7 @@
 
 #include <sluice/blocks/typed.hpp>
 #include <sluice/change_event.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/array_text.hpp>
@@ -168,14 +169,13 @@ bool RowConverter::add_cell(ColumnId id, const blocks::Cell& cell) {
 
 // The brackets nest the value as deeply as a change event does, so the parser's limit is no higher than for the record.
 bool RowConverter::add_parsed_cell(ColumnId id, const blocks::Cell& cell) {
-  item_ = "[[";
-  if (cell.kind == blocks::CellKind::kQuoted) {
-    append_json_string(cell.text, item_);
-  } else {
-    item_ += cell.text;
-  }
+  item_.clear();
+  JsonWriter json(item_, JsonWriter::Text::kUnchecked);
+  json.begin_array().begin_array();
+  cell.kind == blocks::CellKind::kQuoted ? json.string(cell.text) : json.raw(cell.text);
+  json.end_array().end_array();
   if (parsed_cells_ == cell_documents_.size()) cell_documents_.emplace_back();
-  const JsonValue value = only_element(only_element(cell_documents_[parsed_cells_++].parse(item_ += "]]")));
+  const JsonValue value = only_element(only_element(cell_documents_[parsed_cells_++].parse(item_)));
   if (!value.exists()) return false;
   seen_in_.resize(schema_->size());
   add(id, value, 0);

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/readers/csv_columns.hpp"
 
@@ -184,12 +185,14 @@ const std::string& CsvColumns::stored_plan() const {
     if (columns.size() == kStoredCsvColumnsMax) break;
     columns.push_back(fmt::to_string(pack_csv_findings(column.planned, column.choices)));
   }
-  std::vector<std::string_view> layouts;
-  layouts.reserve(layouts_.size());
-  for (const auto& layout : layouts_) layouts.emplace_back(layout->json);
-  return stored_plan_ =
-             fmt::format(R"({{"settings":"{}","semicolons":{},"only_commas":{},"columns":{},"layouts":[{}]}})", layout_settings(options_),
-                         delimiters_.has_semicolons, delimiters_.has_only_commas, json_list(columns), fmt::join(layouts, ","));
+  std::string plan;
+  JsonWriter json(plan);
+  json.begin_object().key("settings").string(layout_settings(options_));
+  json.key("semicolons").boolean(delimiters_.has_semicolons).key("only_commas").boolean(delimiters_.has_only_commas);
+  json.key("columns").strings(columns).key("layouts").begin_array();
+  for (const auto& layout : layouts_) json.raw(layout->json);
+  json.end_array().end_object();
+  return stored_plan_ = std::move(plan);
 }
 
 std::shared_ptr<const CsvColumns::Layout> CsvColumns::add_layout(const SurveyedFile& file, const std::string& name) {

@@ -2,11 +2,11 @@
 #include "connectors/lib/readers/input_list.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <fstream>
 #include <sstream>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/plan/plan.hpp"
@@ -29,11 +29,15 @@ std::shared_ptr<const SheetFacts> read_sheet_facts(JsonValue sheet) {
 }  // namespace
 
 std::string SheetFacts::to_json() const {
-  std::vector<std::string> entries(columns.size());
-  std::ranges::transform(columns, entries.begin(), [](const Column& column) {
-    return fmt::format(R"({{"row":{},"text":{},"fraction":{}}})", column.text_row, json_quoted(column.text), column.has_fraction);
-  });
-  return fmt::format(R"({{"columns":[{}],"notes":{}}})", fmt::join(entries, ","), json_list(notes));
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("columns").begin_array();
+  for (const Column& column : columns) {
+    json.begin_object().key("row").number(column.text_row).key("text").raw(json_quoted(column.text));
+    json.key("fraction").boolean(column.has_fraction).end_object();
+  }
+  json.end_array().key("notes").raw(json_list(notes)).end_object();
+  return out;
 }
 
 std::shared_ptr<const InputList> InputList::load(const std::string& path) {

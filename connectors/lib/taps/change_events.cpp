@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <sluice/json_writer.hpp>
+
 namespace sluice::taps {
 namespace {
 
@@ -39,8 +41,17 @@ bool is_deleted_row(JsonValue data) {
   return is_set(data["_sdc_deleted_at"]) || is_set(data["_ab_cdc_deleted_at"]);
 }
 
-std::string stored_value_type(ValueType type) {
-  return fmt::format("[{},{}]", type.type, type.modifier);
+void write_value_type(ValueType type, JsonWriter& json) {
+  json.begin_array().number(type.type).number(type.modifier).end_array();
+}
+
+// The value of cdc::Change::source.
+std::string source_members(std::string_view connector_key, std::string_view schema, std::string_view table) {
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("connector").string("tap").key("db").string(connector_key);
+  json.key("schema").string(schema).key("table").string(table).end_object();
+  return out;
 }
 
 ValueType restored_value_type(JsonValue pair) {
@@ -92,25 +103,23 @@ void ChangeEvents::restore(JsonValue stored) {
   }
 }
 
-std::string ChangeEvents::state() const {
-  std::vector<std::string> tables;
+void ChangeEvents::write_state(JsonWriter& json) const {
+  json.begin_object().key("generation").string(generation_).key("commit").number(commit_).key("tables").begin_object();
   for (const auto& [id, table] : tables_) {
-    std::vector<std::string> columns;
-    columns.reserve(table.columns.size());
+    json.key(id).begin_object().key("schema").string(table.schema).key("name").string(table.name).key("topic").string(table.topic);
+    json.key("method").string(table.method).key("key").begin_array();
+    for (const std::vector<std::string>& path : table.key) json.strings(path);
+    json.end_array().key("version").number(table.version).key("due").number(static_cast<int>(table.due));
+    json.key("open").boolean(table.open).key("restarts").boolean(table.restarts).key("row_version").string(table.row_version);
+    json.key("live_version").string(table.live_version).key("staged").string(table.staged).key("columns").begin_object();
     for (const Column& column : table.columns) {
-      columns.push_back(fmt::format(R"({}:{{"type":{}{}}})", json_string(column.name), stored_value_type(column.type),
-                                    column.declared == column.type ? "" : R"(,"was":)" + stored_value_type(column.declared)));
+      write_value_type(column.type, json.key(column.name).begin_object().key("type"));
+      if (column.declared != column.type) write_value_type(column.declared, json.key("was"));
+      json.end_object();
     }
-    std::vector<std::string> key(table.key.size());
-    std::ranges::transform(table.key, key.begin(), json_strings);
-    tables.push_back(fmt::format(R"({}:{{"schema":{},"name":{},"topic":{},"method":{},"key":{},"version":{},"due":{},"open":{},)"
-                                 R"("restarts":{},"row_version":{},"live_version":{},"staged":{},"columns":{{{}}}}})",
-                                 json_string(id), json_string(table.schema), json_string(table.name), json_string(table.topic),
-                                 json_string(table.method), json_array(key), table.version, static_cast<int>(table.due), table.open,
-                                 table.restarts, json_string(table.row_version), json_string(table.live_version), json_string(table.staged),
-                                 fmt::join(columns, ",")));
+    json.end_object().end_object();
   }
-  return fmt::format(R"({{"generation":{},"commit":{},"tables":{{{}}}}})", json_string(generation_), commit_, fmt::join(tables, ","));
+  json.end_object().end_object();
 }
 
 void ChangeEvents::plan(const std::vector<Stream>& streams, const std::set<std::string>& running, Protocol& protocol) {
@@ -349,13 +358,11 @@ void ChangeEvents::describe(Table& table, const Feed& feed) {
                        .not_null = column.not_null && !has_originals});
     info.column_ids.push_back(column_id_of(column.name));
   }
-  table.run.events =
-      cdc::EventTable{.rows = cdc::RowJson(columns),
-                      .topic = table.topic,
-                      .label = {},
-                      .on_refusal = {},
-                      .source = fmt::format(R"("connector":"tap","db":{},"schema":{},"table":{})", json_string(context_.connector_key()),
-                                            json_string(table.schema), json_string(table.name))};
+  table.run.events = cdc::EventTable{.rows = cdc::RowJson(columns),
+                                     .topic = table.topic,
+                                     .label = {},
+                                     .on_refusal = {},
+                                     .source = source_members(context_.connector_key(), table.schema, table.name)};
   emitter_.describe(
       *table.run.events,
       {.info = std::move(info), .snapshot = {.reading = table.open, .reload = true, .marks_end = true}, .generation = generation_});
@@ -487,13 +494,15 @@ void ChangeEvents::show_tables() {
 }
 
 std::string ChangeEvents::list_tables() const {
-  std::vector<std::string> rows;
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_array();
   for (const auto& [id, table] : tables_) {
     if (table.name.empty() || !table.selected) continue;
-    rows.push_back(fmt::format(R"({{"schema":{},"name":{},"topic":{}}})", json_string(table.schema), json_string(table.name),
-                               json_string(table.topic)));
+    json.begin_object().key("schema").string(table.schema).key("name").string(table.name).key("topic").string(table.topic).end_object();
   }
-  return json_array(rows);
+  json.end_array();
+  return out;
 }
 
 }  // namespace sluice::taps

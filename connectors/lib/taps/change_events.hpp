@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/misfit_report.hpp>
 
 #include "connectors/lib/cdc/emitter.hpp"
@@ -25,7 +26,7 @@ class ChangeEvents {
   ChangeEvents& operator=(const ChangeEvents&) = delete;
 
   void restore(JsonValue stored);
-  [[nodiscard]] std::string state() const;
+  void write_state(JsonWriter& json) const;
 
   // Prepares a run of the streams in `running`, and resets the positions that a reload must not use. The state must be stored before the
   // run starts: a run after a crash must neither reuse the positions of its events, nor resume a reload that was begun again.

@@ -7,6 +7,7 @@
 #include <charconv>
 #include <optional>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 namespace sluice::taps {
@@ -132,15 +133,18 @@ std::string json_string(std::string_view text) {
 }
 
 std::string json_array(const std::vector<std::string>& items) {
-  std::string out = "[";
-  for (const std::string& item : items) out.append(out.size() > 1 ? "," : "").append(item);
-  return out + "]";
+  std::string out;
+  JsonWriter json(out);
+  json.begin_array();
+  for (const std::string& item : items) json.raw(item);
+  json.end_array();
+  return out;
 }
 
 std::string json_strings(const std::vector<std::string>& texts) {
-  std::vector<std::string> items(texts.size());
-  std::ranges::transform(texts, items.begin(), json_string);
-  return json_array(items);
+  std::string out;
+  JsonWriter(out, JsonWriter::Text::kUnchecked).strings(texts);
+  return out;
 }
 
 std::vector<std::string> strings_of(JsonValue value) {
@@ -188,9 +192,12 @@ ObjectText& ObjectText::erase(std::string_view name) {
 }
 
 std::string ObjectText::text() const {
-  std::string out = "{";
-  for (const auto& [name, json] : members_) out.append(out.size() > 1 ? "," : "").append(json_string(name)).append(":").append(json);
-  return out + "}";
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (const auto& [name, value] : members_) json.key(name).raw(value);
+  json.end_object();
+  return out;
 }
 
 void Message::parse(std::string_view text) {

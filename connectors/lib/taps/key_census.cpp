@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/bytes.hpp>
 
 namespace sluice::taps {
@@ -37,15 +38,14 @@ void KeyCensus::restore(JsonValue stored) {
   }
 }
 
-std::string KeyCensus::state() const {
-  std::vector<std::string> entries;
+void KeyCensus::write_state(JsonWriter& json) const {
+  json.begin_object();
   for (const auto& [stream, tally] : previous_) {
-    std::vector<std::uint32_t> numbers;
-    for (const Bucket& bucket : tally.buckets) numbers.insert(numbers.end(), {bucket.count, bucket.sum});
-    entries.push_back(fmt::format(R"({}:{{"key":{},"highest":{},"buckets":[{}]}})", json_string(stream), json_string(tally.key_names),
-                                  json_string(tally.highest), fmt::join(numbers, ",")));
+    json.key(stream).begin_object().key("key").string(tally.key_names).key("highest").string(tally.highest).key("buckets").begin_array();
+    for (const Bucket& bucket : tally.buckets) json.number(bucket.count).number(bucket.sum);
+    json.end_array().end_object();
   }
-  return fmt::format("{{{}}}", fmt::join(entries, ","));
+  json.end_object();
 }
 
 void KeyCensus::Count::fold() {

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/taps/protocol.hpp"
 
 namespace sluice::taps {
@@ -18,7 +20,7 @@ namespace sluice::taps {
 class KeyCensus {
  public:
   void restore(JsonValue stored);
-  [[nodiscard]] std::string state() const;
+  void write_state(JsonWriter& json) const;
 
   void begin_run() { counting_.clear(); }
   void add(const Feed& feed, const std::optional<std::string>& key);

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 namespace sluice::taps {
 namespace {
 
@@ -275,13 +277,17 @@ void Program::warn_of_records(Condition warning) {
   warn(std::move(warning));
 }
 
-std::string Program::state_members() const {
-  std::vector<std::string> rows;
-  rows.reserve(record_warnings_.size());
+void Program::write_state_members(JsonWriter& json) const {
+  json.key("warnings").begin_array();
   for (const Condition& warning : record_warnings_)
-    rows.push_back(json_strings({warning.code, warning.subject, warning.text, warning.hint}));
-  return fmt::format(R"(,"warnings":{},"census":{},"changes":{})", json_array(rows), census_.state(),
-                     changes_ ? changes_->state() : "null");
+    json.begin_array().string(warning.code).string(warning.subject).string(warning.text).string(warning.hint).end_array();
+  json.end_array();
+  census_.write_state(json.key("census"));
+  if (changes_) {
+    changes_->write_state(json.key("changes"));
+  } else {
+    json.key("changes").null();
+  }
 }
 
 void Program::restore(JsonValue state) {

@@ -9,6 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/taps/change_events.hpp"
 #include "connectors/lib/taps/invocation.hpp"
 #include "connectors/lib/taps/key_census.hpp"
@@ -49,8 +51,8 @@ class Program final : private Listener {
   void allow_spending_token() { may_spend_token_ = true; }
   // Stores a token that the active program has just rotated.
   void close();
-  // Members for the state's object, each after a comma.
-  [[nodiscard]] std::string state_members() const;
+  // Adds members to the state's open object.
+  void write_state_members(JsonWriter& json) const;
   void restore(JsonValue state);
   // Returns the number of the warnings about stored records.
   std::size_t clear_record_warnings();

@@ -90,7 +90,7 @@ class Protocol {
 
   // Throws FatalError unless `state` is a result of state().
   virtual void restore(JsonValue state) = 0;
-  // A JSON object that is not empty. The caller adds members of its own.
+  // A JSON object. The caller adds members of its own.
   [[nodiscard]] virtual std::string state() const = 0;
 
   // Returns nothing if the program has no discovery.

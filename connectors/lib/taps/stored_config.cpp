@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 #include <sluice/abi/secret_state.h>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/taps/json_text.hpp"
 
@@ -126,8 +127,11 @@ void StoredConfig::save() {
   std::vector<std::string> changes;
   find_config_changes(configured, after.parse(current_), path, changes);
   const std::string list = json_array(changes);
-  const Secret value(fmt::format(R"({{"config":"{}","tokens":"{}","changes":{}}})", config_fingerprint(configured_),
-                                 token_fingerprint(configured, after.parse(list)), list));
+  std::string stored;
+  JsonWriter json(stored);
+  json.begin_object().key("config").string(config_fingerprint(configured_));
+  json.key("tokens").string(token_fingerprint(configured, after.parse(list))).key("changes").raw(list).end_object();
+  const Secret value(std::move(stored));
   if (value.reveal().size() > SLUICE_SECRET_VALUE_MAX_BYTES)
     throw FatalError("tap.config_changed", fmt::format("the changes have more than {} bytes", SLUICE_SECRET_VALUE_MAX_BYTES));
   if (!context_.replace_secret_state(kConfigSecretName, context_.secret_state(kConfigSecretName), value))

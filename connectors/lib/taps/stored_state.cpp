@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
 #include <sluice/gzip.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/taps/protocol.hpp"
 
@@ -20,7 +21,8 @@ constexpr std::size_t kUnpackedStateBytesMax = 1U << 30U;
 std::string pack_state(std::string json) {
   if (json.size() <= kPlainStateBytesMax) return json;
   for (const int level : {1, 9}) {
-    std::string packed = fmt::format(R"({{"gzip":"{}"}})", base64_encode(gzip_compress(json, level)));
+    std::string packed;
+    JsonWriter(packed).begin_object().key("gzip").string(base64_encode(gzip_compress(json, level))).end_object();
     if (packed.size() <= kPackedStateBytesMax) return packed;
   }
   if (json.size() <= kPackedStateBytesMax) return json;

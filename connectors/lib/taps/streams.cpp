@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/taps/json_text.hpp"
 
 namespace sluice::taps {
@@ -136,16 +138,17 @@ std::vector<std::string> schema_fields(JsonValue schema) {
 }
 
 std::string describe_streams(const std::vector<Stream>& streams) {
-  std::vector<std::string> rows;
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_array();
   for (const Stream& stream : streams) {
-    std::vector<std::string> key;
-    for (const std::vector<std::string>& path : stream.key) key.push_back(fmt::format("{}", fmt::join(path, ".")));
-    ObjectText row;
-    row.set("name", json_string(stream.name)).set("selected", stream.selected ? "true" : "false");
-    row.set("sync_mode", json_string(stream.mode)).set("cursor_field", json_string(stream.cursor));
-    rows.push_back(row.set("key_fields", json_strings(key)).set("fields", json_strings(stream.fields)).text());
+    json.begin_object().key("name").string(stream.name).key("selected").boolean(stream.selected);
+    json.key("sync_mode").string(stream.mode).key("cursor_field").string(stream.cursor).key("key_fields").begin_array();
+    for (const std::vector<std::string>& path : stream.key) json.string(fmt::format("{}", fmt::join(path, ".")));
+    json.end_array().key("fields").strings(stream.fields).end_object();
   }
-  return json_array(rows);
+  json.end_array();
+  return out;
 }
 
 }  // namespace sluice::taps

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/taps/stored_state.hpp"
@@ -19,10 +20,6 @@ constexpr Duration kFirstRetryDelay{1000};
 constexpr Duration kRetryDelayMax{300'000};
 constexpr std::int64_t kDoublingsMax = 16;
 constexpr std::int64_t kFailuresBeforeIsolation = 2;  // the first one is often transient
-
-std::string json_names(const std::set<std::string>& names) {
-  return json_strings(std::vector(names.begin(), names.end()));
-}
 
 }  // namespace
 
@@ -243,9 +240,12 @@ void Schedule::emit(SourceWriter& writer) {
     if (writer.append(view, {.partition = record.is_ordered ? 0 : SLUICE_ANY_PARTITION}) == AppendResult::kFull) return;
   }
   if (!output.state_changed) return;
-  std::string state = protocol_.state();
-  state.insert(state.size() - 1, fmt::format(R"(,"selected":{},"resyncs":{},"keeps_token":{}{})", json_names(tracked_),
-                                             json_names(resyncs_), keeps_token_, program_.state_members()));
+  std::string state;
+  JsonWriter json(state, JsonWriter::Text::kUnchecked);
+  json.begin_object().raw_members(protocol_.state());
+  json.key("selected").strings(tracked_).key("resyncs").strings(resyncs_).key("keeps_token").boolean(keeps_token_);
+  program_.write_state_members(json);
+  json.end_object();
   writer.checkpoint(pack_state(std::move(state)));
 }
 
@@ -264,8 +264,12 @@ std::string Schedule::act(const ActionRequest& request) {
     const ChangeEvents* const changes = program_.changes();
     return ObjectText().set("streams", describe_streams(streams_)).set("tables", changes != nullptr ? changes->list_tables() : "[]").text();
   }
-  std::string result =
-      request.name == "snapshot" ? request_resync(request.arguments) : fmt::format(R"({{"cleared":{}}})", program_.clear_record_warnings());
+  std::string result;
+  if (request.name == "snapshot") {
+    result = request_resync(request.arguments);
+  } else {
+    JsonWriter(result).begin_object().key("cleared").number(program_.clear_record_warnings()).end_object();
+  }
   has_acted_ = true;
   context_.wake();
   return result;
@@ -290,7 +294,9 @@ std::string Schedule::request_resync(std::string_view arguments) {
   resyncs_.insert(names.begin(), names.end());
   due_ns_ = 0;
   context_.set_finished(false);
-  return fmt::format(R"({{"tables":{}}})", json_names(names));
+  std::string result;
+  JsonWriter(result, JsonWriter::Text::kUnchecked).begin_object().key("tables").strings(names).end_object();
+  return result;
 }
 
 void Schedule::conclude() {

@@ -10,6 +10,7 @@
 #include <sluice/base64.hpp>
 #include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice::readers {
@@ -96,22 +97,34 @@ std::string json_quoted(std::string_view text) {
 }
 
 std::string json_list(const std::vector<std::string>& texts) {
-  std::string json = "[";
-  for (const std::string& text : texts) json.append(json.size() > 1 ? "," : "").append(json_quoted(text));
-  return json + "]";
+  std::string out;
+  JsonWriter json(out);
+  json.begin_array();
+  for (const std::string& text : texts) json.raw(json_quoted(text));
+  json.end_array();
+  return out;
 }
 
 std::string ColumnSpelling::to_json() const {
-  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"plain":{},"base64":{},"free_form":{},"missing":{}}})",
-                     static_cast<int>(found), decimal_separator, date_orders, is_iso, is_plain, is_base64, is_free_form, has_missing_words);
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("found").number(static_cast<int>(found)).key("separator").number(decimal_separator);
+  json.key("orders").number(date_orders).key("iso").boolean(is_iso).key("plain").boolean(is_plain).key("base64").boolean(is_base64);
+  json.key("free_form").boolean(is_free_form).key("missing").boolean(has_missing_words).end_object();
+  return out;
 }
 
 std::string FileLayout::to_json() const {
-  return fmt::format(R"({{"format":{},"encoding":{},"bad_rows":{},"delimiter":{:d},"style":{},"padded":{},"crlf":{},"strict":{},)"
-                     R"("top_lines":{},"cells_min":{},"usual_cells":{},"names":{},"header":{}{}}})",
-                     static_cast<int>(format), json_quoted(encoding), has_bad_rows, csv.delimiter, static_cast<int>(csv.style),
-                     csv.is_padded, csv.keeps_crlf, csv.is_strict, csv.top_lines, csv.cells_min, csv.usual_cells, json_list(csv.names),
-                     json_list(csv.header), array_field.empty() ? "" : ",\"array_field\":" + json_quoted(array_field));
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("format").number(static_cast<int>(format)).key("encoding").raw(json_quoted(encoding));
+  json.key("bad_rows").boolean(has_bad_rows).key("delimiter").number(csv.delimiter).key("style").number(static_cast<int>(csv.style));
+  json.key("padded").boolean(csv.is_padded).key("crlf").boolean(csv.keeps_crlf).key("strict").boolean(csv.is_strict);
+  json.key("top_lines").number(csv.top_lines).key("cells_min").number(csv.cells_min).key("usual_cells").number(csv.usual_cells);
+  json.key("names").raw(json_list(csv.names)).key("header").raw(json_list(csv.header));
+  if (!array_field.empty()) json.key("array_field").raw(json_quoted(array_field));
+  json.end_object();
+  return out;
 }
 
 Plan::Plan(std::string_view json, const Options& options) {

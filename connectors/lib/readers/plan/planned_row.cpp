@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/widening.hpp>
 
 namespace sluice::readers {
@@ -25,10 +26,7 @@ void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
   for (std::size_t index = 0; index < columns.size(); ++index) {
     const PlanColumn* const column = columns[index];
     if (!column->name) continue;
-    fields_.push_back({.index = index,
-                       .column = column,
-                       .verbatim = verbatim_kind(*column),
-                       .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+    fields_.push_back({.index = index, .column = column, .verbatim = verbatim_kind(*column), .quoted_name = json_quoted(*column->name)});
     const auto found = column->original.empty() ? columns.end() : std::ranges::find(columns, column->original, &PlanColumn::source);
     if (found != columns.end()) fields_.back().original = found - columns.begin();
     names_.push_back(*column->name);
@@ -36,7 +34,7 @@ void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
   }
   cell_fields_ = fields_.size();
   if (const PlanColumn* const column = values_ != nullptr ? values_->plan().file_column() : nullptr) {
-    fields_.push_back({.column = column, .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+    fields_.push_back({.column = column, .quoted_name = json_quoted(*column->name)});
     fields_.back().cell = {blocks::CellKind::kQuoted, values_->label()};
     names_.push_back(*column->name);
     named.push_back(column);
@@ -64,9 +62,12 @@ void PlannedRow::set(std::span<const CsvCell> cells) {
 }
 
 std::string_view PlannedRow::text() {
-  json_ = '{';
-  for (const Field& field : fields_) append_json_cell(field.cell, json_.append(field.member));
-  return json_ += '}';
+  json_.clear();
+  JsonWriter json(json_, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (const Field& field : fields_) append_json_cell(field.cell, json.raw_key(field.quoted_name).next_value());
+  json.end_object();
+  return json_;
 }
 
 [[gnu::flatten]] void PlannedRow::add_cells(blocks::Builder& builder) const {

@@ -34,7 +34,7 @@ class PlannedRow final : public CellRow {
     const PlanColumn* column = nullptr;
     blocks::CellKind verbatim = blocks::CellKind::kNull;
     blocks::Cell cell = {};
-    std::string member = {};  // the JSON before the value
+    std::string quoted_name = {};
     std::string scratch = {};
     std::optional<std::size_t> original = {};  // the index of PlanColumn::original
   };

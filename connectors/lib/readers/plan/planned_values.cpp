@@ -7,6 +7,7 @@
 #include <bit>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
@@ -106,9 +107,10 @@ std::string with_era(std::string_view time) {
 // Converts the values that Parquet has for a database's type back to its text.
 void append_unstored(ValueForm form, JsonValue value, std::string& out) {
   if (value.kind() == JsonKind::kArray) {
-    out += '[';
-    for (const JsonValue item : value) append_unstored(form, item, out.append(out.back() == '[' ? "" : ","));
-    out += ']';
+    JsonWriter json(out, JsonWriter::Text::kUnchecked);
+    json.begin_array();
+    for (const JsonValue item : value) append_unstored(form, item, json.next_value());
+    json.end_array();
     return;
   }
   if (form == ValueForm::kEra)
@@ -252,14 +254,15 @@ void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
 
 std::string_view PlannedValues::convert_object(std::string_view text) {
   if (!plan_.changes_columns() && !layout_.has_bad_rows) return text;
-  json_ = '{';
+  json_.clear();
+  JsonWriter json(json_, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   const JsonValue row = parse_json_row(row_, text);
   for (const JsonValue member : row) {
     const PlanColumn* const column = plan_.column(member.key());
     if (column != nullptr && !column->name) continue;
-    if (json_.size() > 1) json_ += ',';
-    append_json_string(column != nullptr ? *column->name : member.key(), json_);
-    json_ += ':';
+    // Each branch below appends one value to json_.
+    json.key(column != nullptr ? *column->name : member.key()).next_value();
     const JsonValue original = column == nullptr || column->original.empty() ? JsonValue() : row[column->original];
     if (original.kind() == JsonKind::kString) {
       append_json_cell(convert(*column, original.text(), scratch_), json_);
@@ -267,11 +270,9 @@ std::string_view PlannedValues::convert_object(std::string_view text) {
       column != nullptr ? append_member(*column, member) : member.append_json(json_);
     }
   }
-  if (const PlanColumn* const column = plan_.file_column()) {
-    append_json_string(*column->name, json_.append(json_.size() > 1 ? "," : ""));
-    append_json_string(label(), json_ += ':');
-  }
-  return json_ += '}';
+  if (const PlanColumn* const column = plan_.file_column()) json.key(*column->name).string(label());
+  json.end_object();
+  return json_;
 }
 
 Record PlannedValues::bad_record(std::string_view text, std::string_view place, std::string_view cause) {
@@ -300,15 +301,14 @@ void PlannedValues::mark_json_nulls(Record& record) {
     record.json_nulls = marked_ = json_list(names);
     return;
   }
-  marked_ = '{';
+  marked_.clear();
+  JsonWriter json(marked_, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (const JsonValue member : parse_json_row(row_, record.text)) {
-    if (std::ranges::find(names, member.key()) != names.end()) continue;
-    append_json_string(member.key(), marked_);
-    member.append_json(marked_.append(":"));
-    marked_ += ',';
+    if (std::ranges::find(names, member.key()) == names.end()) json.key(member.key()).value(member);
   }
-  for (const std::string& name : names) marked_.append(json_quoted(name)).append(R"(:"null",)");
-  marked_.back() = '}';
+  for (const std::string& name : names) json.raw_key(json_quoted(name)).string("null");
+  json.end_object();
   record.text = marked_;
 }
 

@@ -3,7 +3,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -15,6 +14,7 @@
 #include <tuple>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/os/file_descriptor.hpp>
 #include <sluice/time/rfc3339.hpp>
 #include <sluice/utf8.hpp>
@@ -62,7 +62,9 @@ std::string list_versions(const std::vector<SurveyInput>& inputs) {
   for (const SurveyInput& input : inputs) {
     if (input.is_matched || unrotated_name(input.shown) != input.shown) digest.add(fmt::format("{} {}\n", input.shown, input.stamp));
   }
-  return fmt::format(R"({{"digest":"{:016x}"}})", digest.value());
+  std::string out;
+  JsonWriter(out).begin_object().key("digest").string(fmt::format("{:016x}", digest.value())).end_object();
+  return out;
 }
 
 bool has_no_row_yet(const SurveyInput& input) {
@@ -297,7 +299,9 @@ KnownFile FileSelection::entry_for(const File& file, KnownFile entry) const {
 void FileSelection::write_list(const Conventions& conventions) const {
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   const std::string loaded_at = us_to_rfc3339(std::chrono::microseconds(now.time_since_epoch()).count()).substr(0, 19) + "Z";
-  std::vector<std::string> inputs;
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("inputs").begin_array();
   std::vector<std::string> entries;
   for (const File& file : files_) {
     const KnownFile* const known = file.match.file;
@@ -312,19 +316,20 @@ void FileSelection::write_list(const Conventions& conventions) const {
     if (file.loaded) {
       entry.loaded_at = loaded_at;
       const bool is_copy = !file.copy.empty();
-      inputs.push_back(fmt::format(R"({{"name":"{}","path":"{}","shown":{},"label":{},"stamp":{},"skipped_lines":{}}})",
-                                   base64_encode(is_copy ? file.copy : file.input.name),
-                                   base64_encode(is_copy ? file.copy : file.input.path), json_quoted(file.input.shown),
-                                   json_quoted(file.name), json_quoted(is_copy ? "" : file.input.stamp),
-                                   is_copy && file.match.grown ? known->rows : 0));
+      json.begin_object().key("name").string(base64_encode(is_copy ? file.copy : file.input.name));
+      json.key("path").string(base64_encode(is_copy ? file.copy : file.input.path)).key("shown").raw(json_quoted(file.input.shown));
+      json.key("label").raw(json_quoted(file.name)).key("stamp").raw(json_quoted(is_copy ? "" : file.input.stamp));
+      json.key("skipped_lines").number(is_copy && file.match.grown ? known->rows : 0).end_object();
     }
     entries.push_back(entry.to_json(replaces));
   }
+  json.end_array().key("entries").begin_array();
+  for (const std::string& entry : entries) json.raw(entry);
+  json.end_array().end_object();
   const std::string path = directory_ + "/loaded-files.json";
-  const std::string json = fmt::format(R"({{"inputs":[{}],"entries":[{}]}})", fmt::join(inputs, ","), fmt::join(entries, ","));
   // An action must not overwrite a file that its caller names.
   const FileDescriptor list(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!list || ::write(list.get(), json.data(), json.size()) != std::ssize(json)) throw FatalError("load.refused", "cannot write " + path);
+  if (!list || ::write(list.get(), out.data(), out.size()) != std::ssize(out)) throw FatalError("load.refused", "cannot write " + path);
 }
 
 std::string FileSelection::finish(Conventions& conventions) {
@@ -352,8 +357,13 @@ std::string FileSelection::finish(Conventions& conventions) {
     if (skips_known() && is_other_file && unrotated_name(earlier->path) != unrotated_name(file.path))
       add_limited(notes_, fmt::format("{} is skipped, because it has the same rows as {}.", file.name, earlier->path));
   }
-  return fmt::format(R"(,"selection":{{"loaded":{},"known":{},"repeated":{},"unfinished":{},"notes":{},"held":[{}]}})", loaded, known,
-                     json_list(repeated), json_list(unfinished), json_list(notes_), fmt::join(held_, ","));
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("loaded").number(loaded).key("known").number(known).key("repeated").raw(json_list(repeated));
+  json.key("unfinished").raw(json_list(unfinished)).key("notes").raw(json_list(notes_)).key("held").begin_array();
+  for (const std::string& problem : held_) json.raw(problem);
+  json.end_array().end_object();
+  return out;
 }
 
 }  // namespace sluice::readers

@@ -37,7 +37,8 @@ class FileSelection {
   void add(std::size_t index, const std::function<SurveyedFile(std::uint32_t header_line)>& survey);
   // The JSON of the Problem that has ended the survey, or "".
   [[nodiscard]] const std::string& problem() const { return problem_; }
-  // Lets the earlier loads decide what the inputs leave open, and writes the list. Returns further members of the survey's result.
+  // Lets the earlier loads decide what the inputs leave open, and writes the list.
+  // Returns the JSON of the member `selection` of the survey's result, or "".
   [[nodiscard]] std::string finish(Conventions& conventions);
 
  private:

@@ -2,12 +2,12 @@
 #include "connectors/lib/readers/selection/known_files.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/readers/plan/plan.hpp"
@@ -136,12 +136,18 @@ std::string_view unrotated_name(std::string_view path) {
 }
 
 std::string KnownFile::to_json(const std::vector<std::uint64_t>& replaces) const {
-  return fmt::format(
-      R"({{"file_name":{},"bytes":{},"row_count":{},"digest":"{:016x}","loaded_at":{},"replaces":[{}],"details":{{"source":{},"stamp":{},)"
-      R"("identity":{},"size":{},"modified":{},"offset":{},"seed":"{:x}","format":{},"top_lines":{},"orders":{},"separator":{:d}}}}})",
-      json_quoted(path), bytes, rows, digest, json_quoted(loaded_at), fmt::join(replaces, ","), json_quoted(source), json_quoted(stamp),
-      json_quoted(identity), stored_bytes, modified_us, checkpoint.offset, checkpoint.seed, static_cast<int>(format), top_lines,
-      date_orders, decimal_separator);
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("file_name").raw(json_quoted(path)).key("bytes").number(bytes).key("row_count").number(rows);
+  json.key("digest").string(fmt::format("{:016x}", digest)).key("loaded_at").raw(json_quoted(loaded_at)).key("replaces").begin_array();
+  for (const std::uint64_t replaced : replaces) json.number(replaced);
+  json.end_array().key("details").begin_object();
+  json.key("source").raw(json_quoted(source)).key("stamp").raw(json_quoted(stamp)).key("identity").raw(json_quoted(identity));
+  json.key("size").number(stored_bytes).key("modified").number(modified_us).key("offset").number(checkpoint.offset);
+  json.key("seed").string(fmt::format("{:x}", checkpoint.seed)).key("format").number(static_cast<int>(format));
+  json.key("top_lines").number(top_lines).key("orders").number(date_orders).key("separator").number(decimal_separator);
+  json.end_object().end_object();
+  return out;
 }
 
 KnownFiles::KnownFiles(std::string_view json) {

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/values/inference.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -64,7 +65,11 @@ const ColumnSurvey::Example& ColumnSurvey::example(Form form) const {
 
 std::string ColumnSurvey::example_json(Form form) const {
   const Example& cell = example(form);
-  return fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(cell.place.file_name()), cell.place.line);
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("text").raw(json_quoted(cell.text)).key("file").raw(json_quoted(cell.place.file_name()));
+  json.key("line").number(cell.place.line).end_object();
+  return out;
 }
 
 void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {

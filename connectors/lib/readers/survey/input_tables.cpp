@@ -2,7 +2,6 @@
 #include "connectors/lib/readers/survey/input_tables.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -10,6 +9,8 @@
 #include <map>
 #include <set>
 #include <system_error>
+
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/detection.hpp"
@@ -309,19 +310,20 @@ void check_no_copies(const FileGroup& group) {
   }
 }
 
-std::string table_json(const FileGroup& group, const std::string& name, std::size_t root_size) {
-  std::vector<std::string> entries;
+void write_table(const FileGroup& group, const std::string& name, std::size_t root_size, JsonWriter& json) {
   std::set<std::string> columns;
+  for (const Candidate* const file : group) columns.insert(file->names.begin(), file->names.end());
+  json.begin_object().key("name").raw(json_quoted(name)).key("is_hidden").boolean(group.front()->input->is_hidden);
+  json.key("columns").raw(json_list({columns.begin(), columns.end()})).key("files").begin_array();
   for (const Candidate* const file : group) {
     const SurveyInput& input = *file->input;
-    columns.insert(file->names.begin(), file->names.end());
-    entries.push_back(fmt::format(R"({{"path":{},"name":{},"shown":{},"size":{},"is_unpacked":{}{}}})",
-                                  json_quoted(encoded_path(input.path)), json_quoted(input.shown),
-                                  json_quoted(input.shown.substr(root_size)), input.size, input.is_unpacked,
-                                  input.sheet ? ",\"sheet\":" + input.sheet->to_json() : ""));
+    json.begin_object().key("path").raw(json_quoted(encoded_path(input.path))).key("name").raw(json_quoted(input.shown));
+    json.key("shown").raw(json_quoted(input.shown.substr(root_size))).key("size").number(input.size);
+    json.key("is_unpacked").boolean(input.is_unpacked);
+    if (input.sheet) json.key("sheet").raw(input.sheet->to_json());
+    json.end_object();
   }
-  return fmt::format(R"({{"name":{},"is_hidden":{},"columns":{},"files":[{}]}})", json_quoted(name), group.front()->input->is_hidden,
-                     json_list({columns.begin(), columns.end()}), fmt::join(entries, ","));
+  json.end_array().end_object();
 }
 
 }  // namespace
@@ -335,22 +337,28 @@ std::string list_tables(const std::vector<SurveyInput>& inputs, const Options& o
   const std::size_t shown_from = common_directory(files, /*with_strays=*/true).size();
   const std::string root = common_directory(files, /*with_strays=*/false);
   FileGroup kept;
-  std::vector<std::string> skipped;
+  std::string skipped;
+  JsonWriter strays(skipped);
+  strays.begin_array();
   for (Candidate& file : files) {
     if (merges && file.input->is_hidden) file.stray = "the sheet is hidden";
     if (file.stray.empty()) {
       kept.push_back(&file);
     } else {
-      skipped.push_back(
-          fmt::format(R"({{"shown":{},"reason":{}}})", json_quoted(file.input->shown.substr(shown_from)), json_quoted(file.stray)));
+      strays.begin_object().key("shown").raw(json_quoted(file.input->shown.substr(shown_from)));
+      strays.key("reason").raw(json_quoted(file.stray)).end_object();
     }
   }
-  std::vector<std::string> tables;
+  strays.end_array();
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("tables").begin_array();
   for (const FileGroup& group : merges && !kept.empty() ? std::vector<FileGroup>{kept} : group_files(kept, root)) {
     check_no_copies(group);
-    tables.push_back(table_json(group, merges ? "" : table_name_of(group, root), shown_from));
+    write_table(group, merges ? "" : table_name_of(group, root), shown_from, json);
   }
-  return fmt::format(R"({{"tables":[{}],"skipped":[{}]}})", fmt::join(tables, ","), fmt::join(skipped, ","));
+  json.end_array().key("skipped").raw(skipped).end_object();
+  return out;
 }
 
 }  // namespace sluice::readers

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/os/file_descriptor.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -50,8 +51,19 @@ class ProgressFile {
   std::chrono::steady_clock::time_point due_;
 };
 
+// Leaves the survey's result open for further members. `selection` is JSON or "".
+void begin_result(std::uint64_t rows, std::uint64_t bad_rows, const std::vector<std::string>& notes, std::string_view selection,
+                  JsonWriter& json) {
+  json.begin_object().key("rows").number(rows).key("bad_rows").number(bad_rows).key("notes").raw(json_list(notes));
+  if (!selection.empty()) json.key("selection").raw(selection);
+}
+
 std::string stopped_survey(const std::string& problem) {
-  return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem);
+  std::string out;
+  JsonWriter json(out);
+  begin_result(/*rows=*/0, /*bad_rows=*/0, /*notes=*/{}, /*selection=*/"", json);
+  json.key("problem").raw(problem).end_object();
+  return out;
 }
 
 std::string stopped_survey(const Problem& problem, const std::string& file) {
@@ -105,7 +117,7 @@ class TableSurvey {
     const auto [entry, is_new] = layout_indexes_.emplace(file.layout.to_json(), layouts_.size());
     if (is_new) layouts_.push_back({file.layout, 0});
     layouts_[entry->second].repeated_headers += file.repeated_headers;
-    if (entry->second > 0) other_files_.push_back(fmt::format(R"({{"name":{},"layout":{}}})", json_quoted(input.name), entry->second));
+    if (entry->second > 0) other_files_.emplace_back(input.name, entry->second);
     return std::move(file);
   }
 
@@ -117,9 +129,14 @@ class TableSurvey {
     }
     for (const ColumnSurvey& column : columns_.surveys) column.contribute(conventions_);
     const std::string selected = selection.finish(conventions_);
-    if (!not_tabular_.empty())
-      return fmt::format(R"({{"rows":{},"bad_rows":0,"notes":[{}]{}}})", rows_,
-                         json_quoted(not_tabular_ + " is not recognised as a table, so the input is read without a plan."), selected);
+    std::string out;
+    JsonWriter json(out);
+    if (!not_tabular_.empty()) {
+      const std::string note = not_tabular_ + " is not recognised as a table, so the input is read without a plan.";
+      begin_result(rows_, /*bad_rows=*/0, {note}, selected, json);
+      json.end_object();
+      return out;
+    }
     std::vector<std::string> columns;
     std::vector<bool> is_typed;
     for (std::size_t i = 0; i < columns_.names.size(); ++i) {
@@ -144,12 +161,11 @@ class TableSurvey {
       layouts.push_back(layout.to_json());
     }
     if (skipped > 0) notes.push_back(fmt::format("Rows that repeat the header are skipped ({}).", skipped));
-    std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{}{})", rows_, bad_rows_, json_list(notes), selected);
-    if (columns_.width_min < columns.size()) counts += R"(,"is_sparse":true)";
-    if (columns.empty()) return fmt::format("{{{}}}", counts);
-    return fmt::format(R"({{{},"columns":[{}],"source_table":{},"keeps_bad_rows":{},"layouts":[{}],"files":[{}]}})", counts,
-                       fmt::join(columns, ","), json_quoted(table_), rules_.keeps_bad_rows, fmt::join(layouts, ","),
-                       fmt::join(other_files_, ","));
+    begin_result(rows_, bad_rows_, notes, selected, json);
+    if (columns_.width_min < columns.size()) json.key("is_sparse").boolean(true);
+    if (!columns.empty()) write_plan(columns, layouts, json);
+    json.end_object();
+    return out;
   }
 
  private:
@@ -163,20 +179,36 @@ class TableSurvey {
     std::uint64_t repeated_headers;
   };
 
+  // Each of `columns` and `layouts` is JSON text.
+  void write_plan(const std::vector<std::string>& columns, const std::vector<std::string>& layouts, JsonWriter& json) const {
+    json.key("columns").begin_array();
+    for (const std::string& column : columns) json.raw(column);
+    json.end_array().key("source_table").raw(json_quoted(table_)).key("keeps_bad_rows").boolean(rules_.keeps_bad_rows);
+    json.key("layouts").begin_array();
+    for (const std::string& layout : layouts) json.raw(layout);
+    json.end_array().key("files").begin_array();
+    for (const auto& [name, layout] : other_files_)
+      json.begin_object().key("name").raw(json_quoted(name)).key("layout").number(layout).end_object();
+    json.end_array();
+  }
+
   static std::string column_json(const std::string& name, const ColumnSurvey& survey, const ColumnSurvey::Verdict& verdict) {
-    std::string json = fmt::format(R"({{"source":{0},"name":{0},"type":{1},"spelling":{2})", json_quoted(name),
-                                   json_quoted(format_type(verdict.type)), verdict.spelling.to_json());
-    if (verdict.is_typed_by_option) json += ",\"typed_by_option\":true";
-    if (!verdict.guess.empty()) json += ",\"guess\":" + json_quoted(verdict.guess);
-    if (!verdict.forced_by.empty()) json += ",\"forced_by\":" + verdict.forced_by;
-    if (!verdict.padded.empty()) json += ",\"padded\":" + verdict.padded;
-    if (!verdict.code.empty()) json += ",\"code\":" + verdict.code;
-    if (verdict.tie) json += ",\"tie\":" + verdict.tie->to_json(verdict.tie_file);
-    if (verdict.has_text) json += ",\"has_text\":true";
-    if (verdict.is_missing) json += ",\"is_missing\":true";
-    if (verdict.is_null) json += ",\"is_null\":true";
-    if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json += ",\"has_nanoseconds\":true";
-    return json + "}";
+    std::string out;
+    JsonWriter json(out);
+    json.begin_object().key("source").raw(json_quoted(name)).key("name").raw(json_quoted(name));
+    json.key("type").raw(json_quoted(format_type(verdict.type))).key("spelling").raw(verdict.spelling.to_json());
+    if (verdict.is_typed_by_option) json.key("typed_by_option").boolean(true);
+    if (!verdict.guess.empty()) json.key("guess").raw(json_quoted(verdict.guess));
+    if (!verdict.forced_by.empty()) json.key("forced_by").raw(verdict.forced_by);
+    if (!verdict.padded.empty()) json.key("padded").raw(verdict.padded);
+    if (!verdict.code.empty()) json.key("code").raw(verdict.code);
+    if (verdict.tie) json.key("tie").raw(verdict.tie->to_json(verdict.tie_file));
+    if (verdict.has_text) json.key("has_text").boolean(true);
+    if (verdict.is_missing) json.key("is_missing").boolean(true);
+    if (verdict.is_null) json.key("is_null").boolean(true);
+    if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json.key("has_nanoseconds").boolean(true);
+    json.end_object();
+    return out;
   }
 
   SurveyRules rules_;
@@ -187,7 +219,7 @@ class TableSurvey {
   std::map<std::string, std::size_t> note_indexes_;
   std::vector<SharedLayout> layouts_;
   std::map<std::string, std::size_t> layout_indexes_;
-  std::vector<std::string> other_files_;
+  std::vector<std::pair<std::string, std::size_t>> other_files_;  // the name, and the index of a layout other than the first
   std::string table_;
   std::string not_tabular_;  // the first such input
   std::size_t files_ = 0;
@@ -198,12 +230,14 @@ class TableSurvey {
 }  // namespace
 
 std::string Problem::to_json(const std::string& file) const {
-  std::vector<std::string> cures(choices.size());
-  std::ranges::transform(choices, cures.begin(), [](const Choice& choice) {
-    return fmt::format(R"({{"when":{},"options":{}}})", json_quoted(choice.when), json_list(choice.options));
-  });
   const std::string cause = line == 0 ? fmt::format("{}: {}", file, text) : fmt::format("{} line {}: {}", file, line, text);
-  return fmt::format(R"({{"text":{},"choices":[{}],"is_bad_row":{}}})", json_quoted(cause), fmt::join(cures, ","), is_bad_row);
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("text").raw(json_quoted(cause)).key("choices").begin_array();
+  for (const Choice& choice : choices)
+    json.begin_object().key("when").raw(json_quoted(choice.when)).key("options").raw(json_list(choice.options)).end_object();
+  json.end_array().key("is_bad_row").boolean(is_bad_row).end_object();
+  return out;
 }
 
 std::string Problem::with_advice() const {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/paging/link.hpp>
 
 namespace sluice::http_source {
@@ -36,31 +37,24 @@ bool is_json_number(std::string_view text) {
   }
 }
 
-// Appends `object` with the member at the dotted `path` set to `value`. A number or string that is there decides the type.
-void append_with_member(JsonValue object, std::string_view path, std::string_view value, bool as_number, std::string& out) {
+// Writes `object` with the member at the dotted `path` set to `value`. A number or string that is there decides the type.
+void write_with_member(JsonValue object, std::string_view path, std::string_view value, bool as_number, JsonWriter& json) {
   const std::size_t dot = object[path].exists() ? std::string_view::npos : path.find('.');
   const std::string_view name = path.substr(0, dot);
-  const auto append_name = [&](std::string_view key) {
-    append_json_string(key, out);
-    out += ':';
-  };
-  out += '{';
+  json.begin_object();
   for (const JsonValue member : object.kind() == JsonKind::kObject ? object : JsonValue()) {
-    if (member.key() == name) continue;
-    append_name(member.key());
-    member.append_json(out);
-    out += ',';
+    if (member.key() != name) json.key(member.key()).value(member);
   }
-  append_name(name);
+  json.key(name);
   const JsonKind given = object[name].kind();
   if (dot != std::string_view::npos) {
-    append_with_member(object[name], path.substr(dot + 1), value, as_number, out);
+    write_with_member(object[name], path.substr(dot + 1), value, as_number, json);
   } else if ((given == JsonKind::kNumber || (as_number && given != JsonKind::kString)) && is_json_number(value)) {
-    out += value;
+    json.raw(value);
   } else {
-    append_json_string(value, out);
+    json.string(value);
   }
-  out += '}';
+  json.end_object();
 }
 
 void set_request_parameter(const Settings& settings, std::string_view name, std::string_view value, bool as_number, Request& request) {
@@ -69,7 +63,8 @@ void set_request_parameter(const Settings& settings, std::string_view name, std:
   JsonDocument document;
   const JsonValue body = document.parse(request.body);
   request.body.clear();
-  append_with_member(body, name, value, as_number, request.body);
+  JsonWriter json(request.body, JsonWriter::Text::kUnchecked);
+  write_with_member(body, name, value, as_number, json);
 }
 
 std::string number_after(const PagingSettings& paging, const Position& position, const Response& page) {

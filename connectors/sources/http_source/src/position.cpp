@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 namespace sluice::http_source {
@@ -66,24 +67,20 @@ std::string without_credentials(const std::string& page, const std::vector<std::
 }  // namespace
 
 std::string Position::encode(std::string_view url) const {
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   if (std::string hidden = without_credentials(page, possible_credentials(url)); hidden != page) {
     Position inner = *this;
     inner.page = std::move(hidden);
     // Release 0.1 ignores the extra member and continues at the first page, which repeats records and loses none.
-    std::string outer = Position{.query = query, .cursor = cursor}.encode();
-    outer.back() = ',';
-    append_json_string(inner.encode(), outer.append("\"masked\":"));
-    return outer + '}';
+    json.raw_members(Position{.query = query, .cursor = cursor}.encode()).key("masked").string(inner.encode());
+  } else {
+    for (const auto& [name, member] : kTextMembers) json.key(name).string(this->*member);
+    for (const auto& [name, member] : kNumberMembers) json.key(name).number(this->*member);
+    if (query_without_url != 0) json.key("query_without_url").number(query_without_url);
   }
-  std::string out = "{";
-  for (const auto& [name, member] : kTextMembers) {
-    append_json_string(this->*member, out.append("\"").append(name).append("\":"));
-    out += ',';
-  }
-  for (const auto& [name, member] : kNumberMembers)
-    out.append("\"").append(name).append("\":").append(std::to_string(this->*member)) += ',';
-  if (query_without_url != 0) out.append("\"query_without_url\":").append(std::to_string(query_without_url)) += ',';
-  out.back() = '}';
+  json.end_object();
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/topic_name.hpp>
 
@@ -31,9 +32,10 @@ constexpr std::size_t kStateBytesWithFingerprintsMax = 768U << 10;
 using StateNumbers = std::array<std::int64_t, 4>;
 
 void append_state_numbers(std::initializer_list<std::int64_t> numbers, std::string& state) {
-  char separator = '[';
-  for (const std::int64_t number : numbers) state.append(1, std::exchange(separator, ',')).append(std::to_string(number));
-  state += ']';
+  JsonWriter json(state);
+  json.begin_array();
+  for (const std::int64_t number : numbers) json.number(number);
+  json.end_array();
 }
 
 // Absent numbers are 0.
@@ -121,30 +123,29 @@ void Positions::rewind_to_acked() {
 
 std::string Positions::encode() {
   changed_ = false;
-  std::string state = R"({"cluster_id":)";
-  append_json_string(cluster_id_, state);
-  if (copies_topics_) state += R"(,"copies":true)";
+  std::string state;
+  JsonWriter json(state, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("cluster_id").string(cluster_id_);
+  if (copies_topics_) json.key("copies").boolean(true);
   const auto offset = [](const Position& position, std::string& out) {
     if (position.emitted != kNoOffset) out += std::to_string(position.emitted);
   };
-  encode_member("offsets", offset, state);
+  json.key("offsets").raw(encode_member(offset));
   for (const StateMember& member : kStateMembers) {
-    const std::size_t before = state.size();
-    encode_member(member.name, member.encode, state);
+    constexpr std::size_t kPunctuationBytes = 4;  // a comma, two quotes and a colon
+    const std::string value = encode_member(member.encode);
     const bool is_optional = member.name == "topic_ids" || member.name == "fingerprints";
-    if (state.ends_with("{}") || (is_optional && state.size() > kStateBytesWithFingerprintsMax)) state.resize(before);
+    const bool fits = state.size() + kPunctuationBytes + member.name.size() + value.size() <= kStateBytesWithFingerprintsMax;
+    if (value != "{}" && (fits || !is_optional)) json.key(member.name).raw(value);
   }
-  return state + "}";
+  json.end_object();
+  return state;
 }
 
-void Positions::encode_member(std::string_view name, void (*value)(const Position&, std::string&), std::string& state) const {
-  const auto append_key = [&state](std::string_view key) {
-    if (state.back() != '{') state += ',';
-    append_json_string(key, state);
-    state += ':';
-  };
-  append_key(name);
-  state += '{';
+std::string Positions::encode_member(void (*value)(const Position&, std::string&)) const {
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   std::string text;
   for (const auto& [topic, partitions] : topics_) {
     bool is_open = false;
@@ -152,16 +153,13 @@ void Positions::encode_member(std::string_view name, void (*value)(const Positio
       text.clear();
       value(position, text);
       if (text.empty()) continue;
-      if (!std::exchange(is_open, true)) {
-        append_key(topic);
-        state += '{';
-      }
-      append_key(std::to_string(number));
-      state += text;
+      if (!std::exchange(is_open, true)) json.key(topic).begin_object();
+      json.key(std::to_string(number)).raw(text);
     }
-    if (is_open) state += '}';
+    if (is_open) json.end_object();
   }
-  state += '}';
+  json.end_object();
+  return out;
 }
 
 OldWarnings Positions::load(std::string_view state) {

@@ -82,8 +82,8 @@ class Positions {
   OldWarnings load(std::string_view state);
 
  private:
-  // `value` appends a position's value to the state, or nothing.
-  void encode_member(std::string_view name, void (*value)(const Position&, std::string&), std::string& state) const;
+  // Returns a JSON object by topic and partition. `value` appends a position's JSON, or nothing.
+  [[nodiscard]] std::string encode_member(void (*value)(const Position&, std::string&)) const;
 
   std::string cluster_id_;
   std::map<std::string, std::map<std::int32_t, Position>, std::less<>> topics_;

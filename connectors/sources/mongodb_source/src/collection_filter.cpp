@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "collection_filter.hpp"
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::mongodb_source {
 
@@ -29,19 +27,32 @@ bool CollectionFilter::selects(const Collection& collection) const {
 Bson CollectionFilter::match_stage() const {
   constexpr std::string_view kDatabase = R"("$ns.db")";
   constexpr std::string_view kName = R"({"$concat":["$ns.db",".","$ns.coll"]})";
-  const auto any = [](std::string_view input, const std::vector<std::string>& expressions, bool if_empty) {
-    std::string terms = expressions.empty() && if_empty ? "true" : "false";
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  const auto write_any = [&json](std::string_view input, const std::vector<std::string>& expressions, bool if_empty) {
+    json.begin_object().key("$or").begin_array().boolean(expressions.empty() && if_empty);
     for (const std::string& expression : expressions) {
-      terms += fmt::format(R"(,{{"$regexMatch":{{"input":{},"regex":{},"options":"i"}}}})", input,
-                           cdc::json_quote("^(?:" + expression + ")\\z"));
+      json.begin_object().key("$regexMatch").begin_object().key("input").raw(input);
+      json.key("regex").string("^(?:" + expression + ")\\z").key("options").string("i").end_object().end_object();
     }
-    return fmt::format(R"({{"$or":[{}]}})", terms);
+    json.end_array().end_object();
   };
-  const std::string text =
-      fmt::format(R"({{"$match":{{"$expr":{{"$or":[{{"$eq":[{},{{"$literal":{}}}]}},{{"$and":[{},{},{{"$not":{}}},{{"$not":{}}}]}}]}}}}}})",
-                  kName, cdc::json_quote(options_.signal_collection), any(kDatabase, options_.included_databases, true),
-                  any(kName, options_.included_collections, true), any(kDatabase, options_.excluded_databases, false),
-                  any(kName, options_.excluded_collections, false));
+  const auto write_none = [&](std::string_view input, const std::vector<std::string>& expressions) {
+    json.begin_object().key("$not");
+    write_any(input, expressions, /*if_empty=*/false);
+    json.end_object();
+  };
+  json.begin_object().key("$match").begin_object().key("$expr").begin_object().key("$or").begin_array();
+  json.begin_object().key("$eq").begin_array().raw(kName);
+  json.begin_object().key("$literal").string(options_.signal_collection).end_object();
+  json.end_array().end_object();
+  json.begin_object().key("$and").begin_array();
+  write_any(kDatabase, options_.included_databases, /*if_empty=*/true);
+  write_any(kName, options_.included_collections, /*if_empty=*/true);
+  write_none(kDatabase, options_.excluded_databases);
+  write_none(kName, options_.excluded_collections);
+  json.end_array().end_object();
+  json.end_array().end_object().end_object().end_object();
   Bson stage(bson_new_from_json(reinterpret_cast<const std::uint8_t*>(text.data()), std::ssize(text), nullptr));
   if (stage.get() == nullptr) throw ConfigError("/debezium", "an include or exclude list is not valid text");
   return stage;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/debezium/table_encoder.hpp"
 #include "records.hpp"
@@ -11,9 +11,9 @@ namespace {
 
 // Starts with the release of Debezium that the tests compare with.
 constexpr std::string_view kEnvelopeVersion = "3.6.1.Sluice";
-constexpr std::string_view kKeyFields = R"({"type":"string","optional":false,"field":"id"})";
+constexpr std::string_view kKeyFields = R"([{"type":"string","optional":false,"field":"id"}])";
 constexpr std::string_view kEnvelopeFields =
-    R"({"type":"string","optional":true,"name":"io.debezium.data.Json","version":1,"field":"before"},)"
+    R"([{"type":"string","optional":true,"name":"io.debezium.data.Json","version":1,"field":"before"},)"
     R"({"type":"string","optional":true,"name":"io.debezium.data.Json","version":1,"field":"after"},)"
     R"({"type":"struct","fields":[{"type":"array","items":{"type":"string","optional":false},"optional":true,"field":"removedFields"},)"
     R"({"type":"string","optional":true,"name":"io.debezium.data.Json","version":1,"field":"updatedFields"},)"
@@ -35,36 +35,47 @@ constexpr std::string_view kEnvelopeFields =
     R"({"type":"string","optional":true,"field":"op"},{"type":"int64","optional":true,"field":"ts_ms"},)"
     R"({"type":"struct","fields":[{"type":"string","optional":false,"field":"id"},)"
     R"({"type":"int64","optional":false,"field":"total_order"},{"type":"int64","optional":false,"field":"data_collection_order"}],)"
-    R"("optional":true,"name":"event.block","version":1,"field":"transaction"})";
+    R"("optional":true,"name":"event.block","version":1,"field":"transaction"}])";
 
-std::string document_text(const BsonValue& document) {
-  return document.is_document() ? cdc::json_quote(extended_json(document, JsonFormat::kLegacy, ",")) : "null";
+void write_document_text(const BsonValue& document, JsonWriter& json) {
+  document.is_document() ? json.string(extended_json(document, JsonFormat::kLegacy, ",")) : json.null();
 }
 
-std::string number_or_null(const BsonValue& value) {
-  return value.exists() ? std::to_string(value.number()) : "null";
+void write_number_or_null(const BsonValue& value, JsonWriter& json) {
+  value.exists() ? json.number(value.number()) : json.null();
 }
 
-std::string array_or_null(const BsonValue& array, std::string (*item_json)(const BsonValue&)) {
-  std::string out;
-  for (const BsonValue& item : array.members()) out.append(out.empty() ? "[" : ",").append(item_json(item));
-  return out.empty() ? "null" : out + ']';
+void write_array_or_null(const BsonValue& array, void (*write_item)(const BsonValue&, JsonWriter&), JsonWriter& json) {
+  const std::vector<BsonValue> items = array.members();
+  if (items.empty()) {
+    json.null();
+    return;
+  }
+  json.begin_array();
+  for (const BsonValue& item : items) write_item(item, json);
+  json.end_array();
 }
 
-std::string update_description(const BsonValue& update) {
-  if (!update.is_document()) return "null";
-  const auto removed = [](const BsonValue& name) { return cdc::json_quote(name.text()); };
-  const auto truncated = [](const BsonValue& array) {
-    return fmt::format(R"({{"field":{},"size":{}}})", cdc::json_quote(array["field"].text()), array["newSize"].number());
+void write_update_description(const BsonValue& update, JsonWriter& json) {
+  if (!update.is_document()) {
+    json.null();
+    return;
+  }
+  const auto removed = [](const BsonValue& name, JsonWriter& item) { item.string(name.text()); };
+  const auto truncated = [](const BsonValue& array, JsonWriter& item) {
+    item.begin_object().key("field").string(array["field"].text()).key("size").number(array["newSize"].number()).end_object();
   };
+  json.begin_object();
+  write_array_or_null(update["removedFields"], removed, json.raw_key(R"("removedFields")"));
   const BsonValue fields = update["updatedFields"];
-  return fmt::format(R"({{"removedFields":{},"updatedFields":{},"truncatedArrays":{}}})", array_or_null(update["removedFields"], removed),
-                     fields.exists() ? cdc::json_quote(extended_json(fields, JsonFormat::kRelaxed)) : "null",
-                     array_or_null(update["truncatedArrays"], truncated));
+  json.raw_key(R"("updatedFields")");
+  fields.exists() ? json.string(extended_json(fields, JsonFormat::kRelaxed)) : json.null();
+  write_array_or_null(update["truncatedArrays"], truncated, json.raw_key(R"("truncatedArrays")"));
+  json.end_object();
 }
 
-std::string source_block(const Settings& settings, const BsonValue& event, const Collection& collection, const Position& position,
-                         bool ends_copy) {
+void write_source_block(const Settings& settings, const BsonValue& event, const Collection& collection, const Position& position,
+                        bool ends_copy, JsonWriter& json) {
   std::string_view snapshot = "false";
   std::int64_t time = event["clusterTime"].number();
   if (!position.copies.empty()) {
@@ -74,11 +85,15 @@ std::string source_block(const Settings& settings, const BsonValue& event, const
   }
   const BsonValue wall = event["wallTime"];
   const std::uint64_t ms = wall.exists() ? static_cast<std::uint64_t>(wall.number()) : std::uint64_t{seconds_of(time)} * 1000;
-  return fmt::format(R"({{"version":"{}","connector":"mongodb","name":"{}","ts_ms":{},"snapshot":"{}","db":{},"sequence":null,)"
-                     R"("ts_us":{},"ts_ns":{},"collection":{},"ord":{},"lsid":{},"txnNumber":{},"wallTime":{}}})",
-                     kEnvelopeVersion, settings.topic_prefix, ms, snapshot, cdc::json_quote(collection.schema), ms * 1000, ms * 1'000'000,
-                     cdc::json_quote(collection.name), static_cast<std::int32_t>(time), document_text(event["lsid"]),
-                     number_or_null(event["txnNumber"]), number_or_null(wall));
+  json.begin_object().raw_key(R"("version")").string(kEnvelopeVersion).raw_members(R"({"connector":"mongodb"})");
+  json.raw_key(R"("name")").string(settings.topic_prefix).raw_key(R"("ts_ms")").number(ms).raw_key(R"("snapshot")").string(snapshot);
+  json.raw_key(R"("db")").string(collection.schema).raw_members(R"({"sequence":null})");
+  json.raw_key(R"("ts_us")").number(ms * 1000).raw_key(R"("ts_ns")").number(ms * 1'000'000);
+  json.raw_key(R"("collection")").string(collection.name).raw_key(R"("ord")").number(static_cast<std::int32_t>(time));
+  write_document_text(event["lsid"], json.raw_key(R"("lsid")"));
+  write_number_or_null(event["txnNumber"], json.raw_key(R"("txnNumber")"));
+  write_number_or_null(wall, json.raw_key(R"("wallTime")"));
+  json.end_object();
 }
 
 // Empty for the events that Debezium leaves out, such as drop and rename.
@@ -100,19 +115,28 @@ std::vector<OutputRecord> debezium_records(const Settings& settings, const BsonV
   const auto with_schema = [&](std::string_view fields, std::string_view kind, std::string payload) {
     if (!settings.connect_schemas) return payload;
     const std::string& stream = settings.debezium.stream;
-    return fmt::format(R"({{"schema":{{"type":"struct","fields":[{}],"optional":false,"name":"{}{}{}.{}"}},"payload":{}}})", fields, stream,
-                       stream.empty() ? "" : ".", topic, kind, payload);
+    std::string out;
+    JsonWriter json(out, JsonWriter::Text::kUnchecked);
+    json.begin_object().raw_key(R"("schema")").begin_object().raw_members(R"({"type":"struct"})").raw_key(R"("fields")").raw(fields);
+    json.raw_members(R"({"optional":false})").raw_key(R"("name")");
+    json.string(fmt::format("{}{}{}.{}", stream, stream.empty() ? "" : ".", topic, kind)).end_object();
+    json.raw_key(R"("payload")").raw(payload).end_object();
+    return out;
   };
   const std::string id = extended_json(required_field(event, "documentKey")["_id"], JsonFormat::kRelaxed, ",");
-  const OutputRecord tombstone{.topic = settings.route_by_collection ? topic : "",
-                               .key = with_schema(kKeyFields, "Key", R"({"id":)" + cdc::json_quote(id) + '}')};
+  std::string key;
+  JsonWriter(key, JsonWriter::Text::kUnchecked).begin_object().raw_key(R"("id")").string(id).end_object();
+  const OutputRecord tombstone{.topic = settings.route_by_collection ? topic : "", .key = with_schema(kKeyFields, "Key", std::move(key))};
   std::vector<OutputRecord> records(operation == "d" && settings.tombstones ? 2 : 1, tombstone);
-  records.front().payload =
-      with_schema(kEnvelopeFields, "Envelope",
-                  fmt::format(R"({{"before":{},"after":{},"updateDescription":{},"source":{},"op":"{}","ts_ms":{},"transaction":null}})",
-                              document_text(event["fullDocumentBeforeChange"]), document_text(event["fullDocument"]),
-                              update_description(event["updateDescription"]),
-                              source_block(settings, event, collection, position, ends_copy), operation, now_ms));
+  std::string envelope;
+  JsonWriter json(envelope, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  write_document_text(event["fullDocumentBeforeChange"], json.raw_key(R"("before")"));
+  write_document_text(event["fullDocument"], json.raw_key(R"("after")"));
+  write_update_description(event["updateDescription"], json.raw_key(R"("updateDescription")"));
+  write_source_block(settings, event, collection, position, ends_copy, json.raw_key(R"("source")"));
+  json.raw_key(R"("op")").string(operation).raw_key(R"("ts_ms")").number(now_ms).raw_members(R"({"transaction":null})").end_object();
+  records.front().payload = with_schema(kEnvelopeFields, "Envelope", std::move(envelope));
   return records;
 }
 

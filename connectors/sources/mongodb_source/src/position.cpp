@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include <sluice/base64.hpp>
-#include <sluice/change/table_info.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/debezium/signals.hpp"
 
@@ -39,14 +39,19 @@ Position Position::decode(std::string_view state) {
 
 // Only Connect's REST API reads `token_json`.
 std::string Position::encode() const {
-  std::string list;
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("name").string(name).key("token").string(base64_encode(token)).key("token_json").string(token_json());
+  json.key("copies").begin_array();
   for (const Copy& copy : copies) {
-    list += fmt::format(R"({}{{"db":{},"coll":{},"uuid":{}{}}})", list.empty() ? "" : ",", cdc::json_quote(copy.collection.schema),
-                        cdc::json_quote(copy.collection.name), cdc::json_quote(copy.uuid), copy.is_signalled ? R"(,"signalled":true)" : "");
+    json.begin_object().key("db").string(copy.collection.schema).key("coll").string(copy.collection.name).key("uuid").string(copy.uuid);
+    if (copy.is_signalled) json.key("signalled").boolean(true);
+    json.end_object();
   }
-  return fmt::format(R"({{"name":{},"token":"{}","token_json":{},"copies":[{}],"copied_id":"{}","copy_time":{}{}}})", cdc::json_quote(name),
-                     base64_encode(token), cdc::json_quote(token_json()), list, base64_encode(copied_id), copy_time,
-                     debezium::encode_signal_cursor(signal_cursor));
+  json.end_array().key("copied_id").string(base64_encode(copied_id)).key("copy_time").number(copy_time);
+  if (!signal_cursor.empty()) json.key("signal_cursor").string(signal_cursor);
+  json.end_object();
+  return out;
 }
 
 std::string Position::token_json() const {

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/topic_name.hpp>
 
 namespace sluice::mongodb_source {
@@ -11,7 +11,10 @@ namespace {
 
 std::string as_record_text(const Settings& settings, std::string json) {
   if (!settings.connect_schemas) return json;
-  return R"({"schema":{"type":"string","optional":false},"payload":)" + cdc::json_quote(json) + '}';
+  std::string out;
+  JsonWriter record(out, JsonWriter::Text::kUnchecked);
+  record.begin_object().raw_members(R"({"schema":{"type":"string","optional":false}})").raw_key(R"("payload")").string(json).end_object();
+  return out;
 }
 
 }  // namespace

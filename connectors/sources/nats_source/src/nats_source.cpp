@@ -5,6 +5,8 @@
 #include <iterator>
 #include <utility>
 
+#include <sluice/json_writer.hpp>
+
 namespace sluice::nats {
 namespace {
 
@@ -16,8 +18,8 @@ constexpr Duration kRedeliveryWaitMax{30'000};
 constexpr std::chrono::seconds kReviewInterval{5};
 constexpr std::uint64_t kListedHolesMax = 50'000;  // keeps the response below the default max_payload
 
-std::string nanoseconds_of(Duration duration) {
-  return std::to_string(std::chrono::nanoseconds(duration).count());
+std::int64_t nanoseconds_of(Duration duration) {
+  return std::chrono::nanoseconds(duration).count();
 }
 
 void validate_name(const char* pointer, const std::string& name) {
@@ -140,13 +142,14 @@ std::string NatsSource::api_subject(std::string_view operation) const {
 JsonValue NatsSource::find_or_create_consumer() {
   JsonValue info = client_->parse_json(call(api_subject("INFO"), ""));
   if (info["error"]["err_code"].as_int64() == kConsumerNotFound) {
-    std::string request = R"({"config":{"ack_policy":"explicit","max_ack_pending":-1,"ack_wait":)" + nanoseconds_of(settings_.ack_wait);
-    append_member("durable_name", settings_.consumer, request);
-    append_member("deliver_policy", start_position(settings_.start) == QueueStart::kLatest ? "new" : "all", request);
-    append_member("filter_subject", settings_.subject, request);
-    request += '}';
-    append_member("stream_name", settings_.stream, request);
-    request += '}';
+    std::string request;
+    JsonWriter json(request, JsonWriter::Text::kUnchecked);
+    json.begin_object().key("config").begin_object().key("ack_policy").string("explicit").key("max_ack_pending").number(-1);
+    json.key("ack_wait").number(nanoseconds_of(settings_.ack_wait));
+    write_unless_empty("durable_name", settings_.consumer, json);
+    json.key("deliver_policy").string(start_position(settings_.start) == QueueStart::kLatest ? "new" : "all");
+    write_unless_empty("filter_subject", settings_.subject, json);
+    json.end_object().key("stream_name").string(settings_.stream).end_object();
     info = client_->parse_json(call(api_subject("DURABLE.CREATE"), request));
     consumer_is_new_ = true;
   }
@@ -196,7 +199,9 @@ bool NatsSource::has_consumed_all() {
 
 // With both no_wait and expires, the server waits for the first message, and ends the request once it has no more.
 void NatsSource::pull(std::size_t count, Duration wait) {
-  const std::string request = R"({"no_wait":true,"batch":)" + std::to_string(count) + R"(,"expires":)" + nanoseconds_of(wait) + "}";
+  std::string request;
+  JsonWriter json(request);
+  json.begin_object().key("no_wait").boolean(true).key("batch").number(count).key("expires").number(nanoseconds_of(wait)).end_object();
   const std::uint64_t id = client_->request(api_subject("MSG.NEXT"), request);
   while (received_.size() < count) {
     const std::optional<Frame> frame = client_->try_receive(wait + kServerTimerSlack);

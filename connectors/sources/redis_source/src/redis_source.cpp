@@ -6,27 +6,28 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 
 namespace sluice::redis {
 namespace {
 
 std::string fields_as_json(std::span<redisReply* const> fields) {
-  std::string json = "{";
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (std::size_t i = 0; i + 1 < fields.size(); i += 2) {
     const std::string_view name = text(*fields[i]);
     const std::string_view value = text(*fields[i + 1]);
-    if (i > 0) json += ',';
-    append_json_string(is_utf8(name) ? std::string(name) : "base64:" + base64_encode(name), json);
-    json += ':';
+    is_utf8(name) ? json.key(name) : json.key("base64:" + base64_encode(name));
     if (is_utf8(value)) {
-      append_json_string(value, json);
+      json.string(value);
     } else {
-      json.append(R"({"base64":")").append(base64_encode(value)).append("\"}");
+      json.begin_object().key("base64").string(base64_encode(value)).end_object();
     }
   }
-  json += '}';
-  return json;
+  json.end_object();
+  return out;
 }
 
 // An entry ID starts with a time in milliseconds, unless the producer chose it.

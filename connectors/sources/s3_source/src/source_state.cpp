@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "source_state.hpp"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
-
 #include <charconv>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/aws/signature.hpp"
@@ -42,29 +40,24 @@ std::set<ObjectId> take_ids(std::string_view& bytes, std::uint64_t count) {
   return ids;
 }
 
-std::string json_text(std::string_view text) {
-  std::string out;
-  append_json_string(text, out);
-  return out;
-}
-
 OldGaps decode_gaps(JsonValue gaps) {
   return {optional_number(gaps["count"]), optional_number(gaps["found"]), std::string(gaps["text"].text())};
 }
 
-void encode_discovery(const SourceState& state, std::string& out) {
-  if (!state.partial.empty()) out += R"(,"partial_key":)" + json_text(state.partial_key);
-  for (const std::string& key : state.skipped) out += (key == *state.skipped.begin() ? R"(,"skipped":[)" : ",") + json_text(key);
-  if (!state.skipped.empty()) out += ']';
+void encode_discovery(const SourceState& state, JsonWriter& json) {
+  if (!state.partial.empty()) json.key("partial_key").string(state.partial_key);
+  if (!state.skipped.empty()) json.key("skipped").strings(state.skipped);
   if (const KeyCounts& counts = state.counts; counts.known) {
-    out += fmt::format(R"(,"counts":{{"since":{},"newest":{},"total":{},"recent":{},"total_digest":{},"recent_digest":{}}})",
-                       counts.since_us, counts.newest_us, counts.total, counts.recent, counts.total_digest, counts.recent_digest);
+    json.key("counts").begin_object().key("since").number(counts.since_us).key("newest").number(counts.newest_us);
+    json.key("total").number(counts.total).key("recent").number(counts.recent);
+    json.key("total_digest").number(counts.total_digest).key("recent_digest").number(counts.recent_digest).end_object();
   }
   if (const LedgerSummary& ledger = state.ledger; !ledger.cursor_key.empty()) {
-    out += fmt::format(R"(,"ledger":{{"time":{},"key":{},"split":{},"older":{},"recent":{},"pending":{}}})", ledger.cursor_us,
-                       json_text(ledger.cursor_key), ledger.split_us, ledger.older.count, ledger.recent.count, ledger.pending.size());
+    json.key("ledger").begin_object().key("time").number(ledger.cursor_us).key("key").string(ledger.cursor_key);
+    json.key("split").number(ledger.split_us).key("older").number(ledger.older.count).key("recent").number(ledger.recent.count);
+    json.key("pending").number(ledger.pending.size()).end_object();
   }
-  if (state.skip_until_us != 0) out += fmt::format(R"(,"skip_until":{})", state.skip_until_us);
+  if (state.skip_until_us != 0) json.key("skip_until").number(state.skip_until_us);
 }
 
 void decode_discovery(JsonValue header, std::string_view& bytes, SourceState& state) {
@@ -102,19 +95,23 @@ void KeyCounts::add(std::string_view key, std::int64_t modified_us) {
 }
 
 std::string SourceState::encode() const {
-  std::string out = fmt::format(R"({{"done":{},"location":)", done.size());
-  append_json_string(location, out);
-  out += R"(,"after":)";
-  append_json_string(after, out);
-  out += R"(,"partial":{)";
-  for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.offset);
-  out += R"(},"detail":{)";
-  for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.detail);
-  out += '}';
-  encode_discovery(*this, out);
-  if (!csv_columns.empty()) out += fmt::format(R"(,"csv_columns":["{}"])", fmt::join(csv_columns, R"(",")"));
-  if (!csv_plan.empty()) out += R"(,"csv_plan":)" + csv_plan;
-  out += "}\n";
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("done").number(done.size()).key("location").string(location).key("after").string(after);
+  json.key("partial").begin_object();
+  for (const auto& [id, at] : partial) json.key(std::to_string(id)).number(at.offset);
+  json.end_object().key("detail").begin_object();
+  for (const auto& [id, at] : partial) json.key(std::to_string(id)).number(at.detail);
+  json.end_object();
+  encode_discovery(*this, json);
+  if (!csv_columns.empty()) {
+    json.key("csv_columns").begin_array();
+    for (const std::uint64_t column : csv_columns) json.string(std::to_string(column));
+    json.end_array();
+  }
+  if (!csv_plan.empty()) json.key("csv_plan").raw(csv_plan);
+  json.end_object();
+  out += '\n';
   for (const ObjectId id : done) append_integer(id, sizeof id, out);
   if (ledger.cursor_key.empty()) return out;
   for (const ObjectId id : ledger.pending) append_integer(id, sizeof id, out);

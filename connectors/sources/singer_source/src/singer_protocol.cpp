@@ -6,6 +6,7 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <sluice/json_writer.hpp>
 #include <sluice/time/rfc3339.hpp>
 #include <sluice/topic_name.hpp>
 
@@ -60,15 +61,15 @@ void SingerProtocol::restore(JsonValue state) {
 }
 
 std::string SingerProtocol::state() const {
-  std::string streams;
-  for (const auto& [name, history] : history_) {
-    streams += fmt::format(R"({}{}:{{"version":{},"replaced":{}}})", streams.empty() ? "" : ",", taps::json_string(name),
-                           taps::json_string(history.version), history.replaced);
-  }
-  std::string methods;
-  for (const auto& [name, method] : methods_)
-    methods += fmt::format("{}{}:{}", methods.empty() ? "" : ",", taps::json_string(name), taps::json_string(method));
-  return fmt::format(R"({{"singer":{},"streams":{{{}}},"methods":{{{}}}}})", tap_state_, streams, methods);
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("singer").raw(tap_state_).key("streams").begin_object();
+  for (const auto& [name, history] : history_)
+    json.key(name).begin_object().key("version").string(history.version).key("replaced").boolean(history.replaced).end_object();
+  json.end_object().key("methods").begin_object();
+  for (const auto& [name, method] : methods_) json.key(name).string(method);
+  json.end_object().end_object();
+  return out;
 }
 
 std::optional<taps::Call> SingerProtocol::begin_discovery() {

@@ -4,6 +4,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/plugin.hpp>
 
 #include "connectors/lib/sqlite/types.hpp"
@@ -64,10 +65,13 @@ class SqliteSource final : public Source {
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& /*request*/) {
     SqliteSource source(config, context);
     source.connect();
-    std::string columns;
+    std::string result;
+    JsonWriter json(result, JsonWriter::Text::kUnchecked);
+    json.begin_object().key("columns").begin_array();
     for (const TableColumn& column : find_result_types(*source.database_, source.query_).columns)
-      add(columns, fmt::format(R"({{"name":{},"type":"{}"}})", cdc::json_quote(column.name), format_type(column.type)));
-    return fmt::format(R"({{"columns":[{}]}})", columns);
+      json.begin_object().key("name").string(column.name).key("type").string(format_type(column.type)).end_object();
+    json.end_array().end_object();
+    return result;
   }
 
  private:
@@ -137,17 +141,18 @@ class SqliteSource final : public Source {
       database_->check(result);
       return database_->run("COMMIT");
     }
+    JsonWriter json(row_, JsonWriter::Text::kUnchecked);
+    json.begin_object();
     for (int i = 0; const TableColumn& column : columns_) {
-      append_json_string(column.name, row_ += i == 0 ? '{' : ',');
-      row_ += ':';
+      json.key(column.name);
       if (column.type.kind == TypeKind::kJson && sqlite3_column_type(row, i) == SQLITE_TEXT) {
-        document_.parse(text_of(row, i)).append_json(row_);
+        json.value(document_.parse(text_of(row, i)));
       } else {
-        append_stored(row, i, column.type.kind, row_);
+        append_stored(row, i, column.type.kind, json.next_value());
       }
       ++i;
     }
-    row_ += '}';
+    json.end_object();
   }
 
   const Config config_;

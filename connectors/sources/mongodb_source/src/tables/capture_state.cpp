@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "capture_state.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <iterator>
 
 #include <sluice/base64.hpp>
-#include <sluice/change/table_info.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "bson_value.hpp"
 
@@ -17,20 +14,24 @@ namespace sluice::mongodb_source {
 void CaptureState::edit_tables(const std::function<void(Tables&)>& edit) {
   Shared edited{.tables = tables(), .encoded = {}};
   edit(edited.tables);
+  JsonWriter json(edited.encoded, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (const auto& [name, table] : edited.tables) {
-    fmt::format_to(std::back_inserter(edited.encoded), R"({}{}:{{"id":{},"version":{},"since":{},"phase":{}}})",
-                   edited.encoded.empty() ? "" : ",", cdc::json_quote(name), cdc::json_quote(table.id), table.version, table.since,
-                   static_cast<int>(table.phase));
+    json.key(name).begin_object().key("id").string(table.id).key("version").number(table.version).key("since").number(table.since);
+    json.key("phase").number(static_cast<int>(table.phase)).end_object();
   }
+  json.end_object();
   shared_ = std::make_shared<const Shared>(std::move(edited));
 }
 
 std::string CaptureState::encode() const {
-  using cdc::json_quote;
-  return fmt::format(R"({{"generation":{},"layout":{},"position_name":{},"database":{},"resume_token":"{}","commit":{},)"
-                     R"("reading":{},"cursor":{},"rows":{},"collections":{{{}}}}})",
-                     json_quote(generation), json_quote(layout), json_quote(position_name), json_quote(database), base64_encode(token),
-                     commit, json_quote(reading), json_quote(cursor), rows, shared_->encoded);
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("generation").string(generation).key("layout").string(layout).key("position_name").string(position_name);
+  json.key("database").string(database).key("resume_token").string(base64_encode(token)).key("commit").number(commit);
+  json.key("reading").string(reading).key("cursor").string(cursor).key("rows").number(rows);
+  json.key("collections").raw(shared_->encoded).end_object();
+  return out;
 }
 
 CaptureState CaptureState::decode(std::string_view text) {

@@ -53,7 +53,7 @@ struct CaptureState {
  private:
   struct Shared {
     Tables tables;
-    std::string encoded;
+    std::string encoded = "{}";
   };
 
   std::shared_ptr<const Shared> shared_ = std::make_shared<const Shared>();

@@ -7,6 +7,7 @@
 #include <array>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/mongodb/document_table.hpp"
@@ -70,9 +71,14 @@ cdc::TableInfo DocumentRows::info(const std::string& collection, const std::stri
           .column_ids = {1, settings_.raw_bson ? 3 : 2}};
 }
 
-std::string DocumentRows::source(const std::string& collection, bool is_snapshot) const {
-  return fmt::format(R"("connector":"mongodb","db":{},"schema":"","table":{},"snapshot":{})", cdc::json_quote(database_),
-                     cdc::json_quote(collection), is_snapshot);
+std::string DocumentRows::source(const std::string& collection, bool is_snapshot, std::optional<std::int64_t> time_us) const {
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().raw_members(R"({"connector":"mongodb"})").raw_key(R"("db")").string(database_).raw_members(R"({"schema":""})");
+  json.raw_key(R"("table")").string(collection).raw_key(R"("snapshot")").boolean(is_snapshot);
+  if (time_us) json.raw_key(R"("ts_ms")").number(*time_us / 1000);
+  json.end_object();
+  return out;
 }
 
 const cdc::Tuple& DocumentRows::key_row(std::string key) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -28,7 +30,7 @@ class DocumentRows {
   [[nodiscard]] static std::string topic(const std::string& database, const std::string& collection);
   [[nodiscard]] cdc::TableInfo info(const std::string& collection, const std::string& id) const;
   // The value of cdc::Change::source.
-  [[nodiscard]] std::string source(const std::string& collection, bool is_snapshot) const;
+  [[nodiscard]] std::string source(const std::string& collection, bool is_snapshot, std::optional<std::int64_t> time_us = {}) const;
 
   void limit_records(std::uint64_t bytes_max) { record_bytes_max_ = bytes_max; }
   // These return a row that is valid until the next call. row() throws RecordError if the row needs `split_events`.

@@ -134,10 +134,6 @@ bool TableEvents::takes_change(std::string_view name, std::int64_t time) const {
          (found->second.phase != Phase::kIncomplete || state_.reading == name);
 }
 
-std::string TableEvents::snapshot_source(const std::string& name, std::int64_t time_us) const {
-  return fmt::format(R"({},"ts_ms":{})", rows_.source(name, /*is_snapshot=*/true), time_us / 1000);
-}
-
 // Every snapshot is a reload, because the target may have the rows of an earlier collection with this name.
 void TableEvents::begin_snapshot(const std::string& name, const Catalog& catalog, std::int64_t since) {
   const std::string& id = catalog.ids.at(name);
@@ -159,7 +155,7 @@ void TableEvents::begin_snapshot(const std::string& name, const Catalog& catalog
   state_.rows = 0;
   described_.erase(name);
   const std::int64_t time_us = context_.wall_us();
-  const std::string source = snapshot_source(name, time_us);
+  const std::string source = rows_.source(name, /*is_snapshot=*/true, time_us);
   emitter_.truncate(describe(name, is_swapped),
                     {.op = 't', .is_snapshot = true, .commit = state_.commit, .index = ++index_, .time_us = time_us, .source = source},
                     {.begins_snapshot = true});
@@ -177,7 +173,7 @@ const cdc::Tuple& TableEvents::row(const std::string& name, std::string key, con
 void TableEvents::snapshot_rows(const std::vector<BsonValue>& documents) {
   const cdc::EventTable& table = describe(state_.reading);
   const std::int64_t time_us = context_.wall_us();
-  const std::string source = snapshot_source(state_.reading, time_us);
+  const std::string source = rows_.source(state_.reading, /*is_snapshot=*/true, time_us);
   for (const BsonValue& document : documents) {
     const cdc::Tuple& cells = row(state_.reading, key_of(document), document);
     const cdc::Change change{.op = 'r',
@@ -206,7 +202,7 @@ void TableEvents::end_snapshot() {
 
 void TableEvents::change(const std::string& name, char op, const cdc::RowImages& rows, std::int64_t time_us) {
   const cdc::EventTable& table = describe(name);
-  const std::array numbers{cdc::SourceNumber{.label = R"(,"ts_ms":)", .value = static_cast<std::uint64_t>(time_us / 1000)}};
+  const std::array numbers{cdc::SourceNumber{.quoted_name = R"("ts_ms")", .value = static_cast<std::uint64_t>(time_us / 1000)}};
   emitter_.row(
       table,
       {.op = op, .rows = rows, .commit = state_.commit, .index = ++index_, .time_us = time_us, .source = table.source, .numbers = numbers});

@@ -59,7 +59,6 @@ class TableEvents {
   void renew_position();
   [[nodiscard]] const cdc::EventTable& describe(const std::string& name, bool is_swapped = false);
   [[nodiscard]] const cdc::Tuple& row(const std::string& name, std::string key, const BsonValue& document);
-  [[nodiscard]] std::string snapshot_source(const std::string& name, std::int64_t time_us) const;
   void change(const std::string& name, char op, const cdc::RowImages& rows, std::int64_t time_us);
   void mark(const std::string& name, cdc::Marker::Kind kind);
 

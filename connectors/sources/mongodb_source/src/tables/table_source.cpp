@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "table_source.hpp"
 
-#include <fmt/format.h>
+#include <sluice/json_writer.hpp>
 
 #include "compared_collection.hpp"
 #include "connectors/lib/mongodb/document_table.hpp"
@@ -83,7 +83,11 @@ std::string TableSource::list_tables() {
 std::string TableSource::act_detached(const Settings& settings, const Context& context, const ActionRequest& request) {
   if (!settings.sends_tables()) refuse_action();
   Database database(settings, context);
-  if (request.name == "identify") return fmt::format(R"({{"database":{}}})", cdc::json_quote(database.identity()));
+  if (request.name == "identify") {
+    std::string result;
+    JsonWriter(result, JsonWriter::Text::kUnchecked).begin_object().key("database").string(database.identity()).end_object();
+    return result;
+  }
   if (request.name == compare::kCatalog.name) return check_catalog(database);
   database.catch_up();
   return compare::act_on_source(context, request, [&](const std::string& /*schema*/, const std::string& name) {
