@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
-#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cutover {
 
@@ -14,9 +14,11 @@ std::string respond_to_tables(JsonValue request, const std::function<std::string
   if (!tables.exists()) return respond(request);
   if (tables.kind() != JsonKind::kArray) compare::reject_request("`tables` needs an array");
   std::string responses;
+  JsonWriter json(responses);
+  json.begin_object().key("tables").begin_array();
   for (const JsonValue item : tables) {
     try {
-      sql::append_item(responses, respond(item), ",");
+      json.raw(respond(item));
     } catch (const RecordError& error) {
       const std::string_view schema = item["schema"].text();
       throw RecordError(error.outcome().code,
@@ -24,7 +26,8 @@ std::string respond_to_tables(JsonValue request, const std::function<std::string
                         {.hint = error.outcome().hint});
     }
   }
-  return fmt::format(R"({{"tables":[{}]}})", responses);
+  json.end_array().end_object();
+  return responses;
 }
 
 void for_each_table(JsonValue request, const std::function<void(JsonValue item)>& visit) {

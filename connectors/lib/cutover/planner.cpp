@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/mirror/store.hpp>
 #include "connectors/lib/cutover/batch.hpp"
 #include "connectors/lib/sql/text.hpp"
@@ -81,7 +82,11 @@ std::string Planner::run(const ActionRequest& request) {
 
 std::string Planner::run_table(JsonValue item, bool is_last) {
   if (stage_ == "status") {
-    return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(find_job()), !acquire_lock(), json_of(session_settings()));
+    std::string status;
+    JsonWriter json(status);
+    json.begin_object().key("retired").boolean(is_retired(find_job())).key("busy").boolean(!acquire_lock());
+    json.key("session").raw(json_of(session_settings())).end_object();
+    return status;
   }
   if (applies_ && !acquire_lock()) compare::reject_request("a statement of another cut-over is still running on the target");
   if (stage_ == "retire" && applies_) return retire(find_job());
@@ -236,7 +241,7 @@ void Planner::note_default(const Column& source) {
 }
 
 void Planner::record_conversion(const Column& source, const std::string& type) {
-  sql::append_item(work_.conversions, json_of(source.name) + ':' + json_of(type), ",");
+  work_.conversions.emplace_back(source.name, type);
 }
 
 void Planner::require_of(const Column& target, std::string_view suffix, const std::string& condition) {
@@ -285,17 +290,24 @@ std::string Planner::choose_name(const Named& object, NameSpace space) {
 std::string Planner::response() {
   const bool checks = stage_ == "check";
   if (checks) work_ = {.probes = std::move(work_.probes), .conversions = std::move(work_.conversions)};
-  std::string list;
+  std::string out;
+  JsonWriter json(out);
+  json.begin_object().key("statements").begin_array();
   for (std::size_t i = 0; i < work_.statements.size(); ++i) {
     const Statement& statement = work_.statements[i];
     const std::string problem = applies_ ? work_.problems.at(i) : "";
     if (!statement.rows_problem.empty() && problem.empty()) continue;
     const char* const result = !applies_ ? "planned" : problem.empty() ? "done" : "failed";
     const std::string text = fmt::to_string(fmt::join(statement.steps, ";\n"));
-    sql::append_item(list, fmt::format(R"({{"sql":{},"result":"{}","problem":{}}})", json_of(text), result, json_of(problem)), ",");
+    json.begin_object().key("sql").raw(json_of(text)).key("result").string(result).key("problem").raw(json_of(problem)).end_object();
   }
-  return fmt::format(R"({{"statements":[{}],"conversions":{{{}}},"notes":{},"database_notes":{},"violations":[{}]}})", list,
-                     work_.conversions, json_of(work_.notes), json_of(work_.database_notes), checks ? violations() : "");
+  json.end_array().key("conversions").begin_object();
+  for (const auto& [column, type] : work_.conversions) json.raw_key(json_of(column)).raw(json_of(type));
+  json.end_object().key("notes").raw(json_of(work_.notes)).key("database_notes").raw(json_of(work_.database_notes));
+  json.key("violations").begin_array();
+  if (checks) write_violations(json);
+  json.end_array().end_object();
+  return out;
 }
 
 }  // namespace sluice::cutover

@@ -8,8 +8,10 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/cutover/translator.hpp"
@@ -156,9 +158,9 @@ class Planner {
     std::vector<Probe> probes = {};
     std::vector<Note> notes = {};
     std::vector<Note> database_notes = {};
-    std::string conversions = {};  // the members of a JSON object
-    Names problems = {};           // one for each statement that has run; empty for success
-    std::string response = {};     // once it is known
+    std::vector<std::pair<std::string, std::string>> conversions = {};  // column and type
+    Names problems = {};                                                // one for each statement that has run; empty for success
+    std::string response = {};                                          // once it is known
   };
 
   // planner.cpp
@@ -206,7 +208,7 @@ class Planner {
   void find_unindexable_rows(const Index& index);
   [[nodiscard]] std::string orphans_query(const ForeignKey& translated) const;
   void find_orphans(const ForeignKey& translated);
-  [[nodiscard]] std::string violations();
+  void write_violations(JsonWriter& json);
 
   const Context& context_;
   const SinkFacts& sink_;

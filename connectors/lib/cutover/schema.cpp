@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 #include "connectors/lib/cutover/expression.hpp"
 #include "connectors/lib/sql/reserved_names.hpp"
@@ -79,33 +80,42 @@ void members(Is<Table> auto& t, const auto& visit) {
 }
 
 template <typename T>
-std::string written(const T& value);
+void write_described(const T& value, JsonWriter& json);
 
 struct MemberWriter {
-  std::string& out;
+  JsonWriter& json;
 
   void operator()(const char* name, const auto& member, const auto&... rest) const {
-    sql::append_item(out, fmt::format(R"("{}":{})", name, written(member)), ",");
+    write_described(member, json.key(name));
     if constexpr (sizeof...(rest) > 0) (*this)(rest...);
   }
 };
 
 template <typename T>
-std::string written(const T& value) {
-  std::string list;
+void write_described(const T& value, JsonWriter& json) {
   if constexpr (std::is_enum_v<T>) {
-    return json_of(names_of(value).at(static_cast<std::size_t>(value)));
+    json.string(names_of(value).at(static_cast<std::size_t>(value)));
+  } else if constexpr (std::same_as<T, bool>) {
+    json.boolean(value);
   } else if constexpr (std::integral<T>) {
-    return fmt::to_string(value);
+    json.number(value);
   } else if constexpr (std::same_as<T, std::string>) {
-    return json_of(value);
+    json.raw(json_of(value));
   } else if constexpr (std::ranges::range<T>) {
-    for (const auto& item : value) sql::append_item(list, written(item), ",");
-    return '[' + list + ']';
+    json.begin_array();
+    for (const auto& item : value) write_described(item, json);
+    json.end_array();
   } else {
-    members(value, MemberWriter{list});
-    return '{' + list + '}';
+    members(value, MemberWriter{json.begin_object()});
+    json.end_object();
   }
+}
+
+std::string written(const auto& value) {
+  std::string out;
+  JsonWriter json(out);
+  write_described(value, json);
+  return out;
 }
 
 template <typename T>

@@ -6,6 +6,7 @@
 #include <fmt/ranges.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include "connectors/lib/cutover/planner.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -150,20 +151,17 @@ void Planner::find_orphans(const ForeignKey& translated) {
 }
 
 // A query that the server rejects, for example for the types of a foreign key, shows that the statement would fail too.
-std::string Planner::violations() {
-  std::string list;
+void Planner::write_violations(JsonWriter& json) {
   for (Probe& probe : work_.probes) {
     if (const std::string problem = probe.query.empty() ? "" : execute(probe.query, &probe.values); !problem.empty()) {
       probe.values = {problem};
       probe.hint = "The target cannot test the rows. If the error concerns types, give the columns matching ones with `--type`.";
     }
-    std::string values;
-    for (const std::string& value : probe.values) sql::append_item(values, json_of(value), ",");
-    if (values.empty()) continue;
-    sql::append_item(list, fmt::format(R"({{"object":{},"hint":{},"values":[{}]}})", json_of(probe.object), json_of(probe.hint), values),
-                     ",");
+    if (probe.values.empty()) continue;
+    json.begin_object().key("object").raw(json_of(probe.object)).key("hint").raw(json_of(probe.hint)).key("values").begin_array();
+    for (const std::string& value : probe.values) json.raw(json_of(value));
+    json.end_array().end_object();
   }
-  return list;
 }
 
 }  // namespace sluice::cutover

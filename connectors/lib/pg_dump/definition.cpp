@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/pg_dump/dump_cache.hpp"
 #include "connectors/lib/pg_dump/dump_parser.hpp"
@@ -174,24 +176,40 @@ Definition Definition::from_json(JsonValue value) {
 }
 
 std::string Definition::to_json() const {
-  const auto member = [](std::string_view name, std::string_view text) {
-    return text.empty() ? "" : fmt::format(R"(,"{}":{})", name, json_of(text));
+  std::string out;
+  JsonWriter json(out);
+  const auto member = [&](std::string_view name, std::string_view text) {
+    if (!text.empty()) json.key(name).raw(json_of(text));
   };
-  const auto flag = [](std::string_view name, bool is_set) { return is_set ? fmt::format(R"(,"{}":true)", name) : ""; };
-  std::string list;
+  const auto flag = [&](std::string_view name, bool is_set) {
+    if (is_set) json.key(name).boolean(true);
+  };
+  json.begin_object().key("stage").number(static_cast<int>(stage));
+  member("type", type);
+  member("key", key);
+  member("sql", sql);
+  member("object", object);
+  member("constraint", constraint);
+  member("root", root);
+  member("indexed", indexed);
+  flag("partitioned", is_partitioned);
+  flag("open", lacks_row_security);
+  flag("forced", has_forced_policy);
+  member("query", query);
+  json.key("parts").begin_array();
   for (const Part& part : parts) {
-    sql::append_item(
-        list,
-        fmt::format(R"({{"kind":"{}"{}{}{}{}{}{}{}}})", part.kind, member("name", part.name), member("text", part.text),
-                    member("collation", part.collation), member("default", part.default_value), member("generated", part.generated),
-                    flag("not_null", part.not_null), flag("custom", part.has_custom_type)),
-        ",");
+    json.begin_object().key("kind").string(part.kind);
+    member("name", part.name);
+    member("text", part.text);
+    member("collation", part.collation);
+    member("default", part.default_value);
+    member("generated", part.generated);
+    flag("not_null", part.not_null);
+    flag("custom", part.has_custom_type);
+    json.end_object();
   }
-  return fmt::format(R"({{"stage":{}{}{}{}{}{}{}{}{},"parts":[{}]}})", static_cast<int>(stage), member("type", type), member("key", key),
-                     member("sql", sql), member("object", object), member("constraint", constraint),
-                     member("root", root) + member("indexed", indexed),
-                     flag("partitioned", is_partitioned) + flag("open", lacks_row_security) + flag("forced", has_forced_policy),
-                     member("query", query), list);
+  json.end_array().end_object();
+  return out;
 }
 
 const Part* Definition::part(std::string_view kind, std::string_view name) const {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include "connectors/lib/postgres/pipeline.hpp"
 
 namespace sluice::pg_dump {
@@ -33,15 +34,24 @@ std::string read_large_objects(postgres::Connection& sql, JsonValue from) {
   const Rows rows =
       sql.query(kLargeObjectPage, {std::to_string(from["id"].as_int64().value_or(0)), std::to_string(from["offset"].as_int64().value_or(0)),
                                    std::to_string(kLargeObjectPageBytes), std::to_string(kLargeObjectPieceBytes)});
-  std::string pieces;
-  std::string next = "null";
+  std::string page;
+  JsonWriter json(page, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("pieces").begin_array();
+  int unfinished = -1;
   for (int i = 0; i < rows.size(); ++i) {
-    sql::append_item(pieces, fmt::format(R"({{"id":{},"offset":{},"data":"{}"}})", rows.view(i, 0), rows.view(i, 1), rows.view(i, 2)), ",");
-    const std::uint64_t size = rows.number(i, 3);
+    json.begin_object().key("id").raw(rows.view(i, 0)).key("offset").raw(rows.view(i, 1)).key("data").string(rows.view(i, 2)).end_object();
     const std::uint64_t space = rows.number(i, 4);
-    if (size == space || space == 1) next = fmt::format(R"({{"id":{},"offset":{}}})", rows.view(i, 0), rows.number(i, 1) + size);
+    if (rows.number(i, 3) == space || space == 1) unfinished = i;
   }
-  return fmt::format(R"({{"pieces":[{}],"next":{}}})", pieces, next);
+  json.end_array().key("next");
+  if (unfinished < 0) {
+    json.null();
+  } else {
+    json.begin_object().key("id").raw(rows.view(unfinished, 0));
+    json.key("offset").number(rows.number(unfinished, 1) + rows.number(unfinished, 3)).end_object();
+  }
+  json.end_object();
+  return page;
 }
 
 void write_large_objects(postgres::Connection& sql, MoveRecords& records, JsonValue pieces) {

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/pg_dump/dump_parser.hpp"
 #include "connectors/lib/pg_dump/hidden_tables.hpp"
 #include "connectors/lib/postgres/pipeline.hpp"
@@ -61,26 +63,33 @@ Script script_for(const Definition& source, const std::string& statement, const 
 
 void StageResult::add_statement(std::string_view object, std::string_view sql, std::string_view result, std::string_view problem) {
   if (sql.ends_with(';')) sql.remove_suffix(1);
-  sql::append_item(
-      lists_["statements"],
-      fmt::format(R"({{"object":{},"sql":{},"result":"{}","problem":{}}})", json_of(object), json_of(sql), result, json_of(problem)), ",");
+  JsonWriter item(lists_["statements"].emplace_back());
+  item.begin_object().key("object").raw(json_of(object)).key("sql").raw(json_of(sql));
+  item.key("result").string(result).key("problem").raw(json_of(problem)).end_object();
 }
 
 void StageResult::add_violation(std::string_view object, std::string_view hint, const Rows& values) {
-  std::string list;
-  for (int i = 0; i < values.size(); ++i) sql::append_item(list, json_of(values.view(i, 0)), ",");
-  sql::append_item(lists_["violations"], fmt::format(R"({{"object":{},"hint":{},"values":[{}]}})", json_of(object), json_of(hint), list),
-                   ",");
+  JsonWriter item(lists_["violations"].emplace_back());
+  item.begin_object().key("object").raw(json_of(object)).key("hint").raw(json_of(hint)).key("values").begin_array();
+  for (int i = 0; i < values.size(); ++i) item.raw(json_of(values.view(i, 0)));
+  item.end_array().end_object();
 }
 
 void StageResult::add_name(const std::string& list, std::string_view name) {
-  sql::append_item(lists_[list], json_of(name), ",");
+  lists_[list].push_back(json_of(name));
 }
 
 std::string StageResult::json(std::string_view next) const {
-  std::string text = fmt::format(R"({{"database_notes":{})", json_of(notes_));
-  for (const auto& [name, list] : lists_) text += fmt::format(R"(,"{}":[{}])", name, list);
-  return text + fmt::format(R"(,"next":{}}})", next);
+  std::string text;
+  JsonWriter result(text);
+  result.begin_object().key("database_notes").raw(json_of(notes_));
+  for (const auto& [name, list] : lists_) {
+    result.key(name).begin_array();
+    for (const std::string& item : list) result.raw(item);
+    result.end_array();
+  }
+  result.key("next").raw(next).end_object();
+  return text;
 }
 
 Restore::Restore(postgres::Connection& sql, ScriptRunner& runner, MoveRecords& records, SchemaDiff& diff, const Options& options,

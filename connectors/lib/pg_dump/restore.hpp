@@ -30,7 +30,7 @@ class StageResult {
 
  private:
   std::vector<cutover::Note> notes_;
-  std::map<std::string, std::string> lists_;
+  std::map<std::string, std::vector<std::string>> lists_;  // each item is JSON
 };
 
 // Gives the target the definitions that it lacks. Each commits alone and with its record, so a repeated call continues the work.

@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/pg_dump/definition.hpp"
@@ -135,21 +136,33 @@ std::string definitions_page(Connection& sql, const Context& context, const Sour
   for (auto& [rank, definition] : ranked) definitions.push_back(std::move(definition));
   const Rows undumped = sql.query(kUndumpedObjects);
   for (int i = 0; i < undumped.size(); ++i) notes.push_back({undumped.text(i, 0), undumped.text(i, 1)});
-  const std::string facts = fmt::format(R"("is_partial":{},"database":{},"notes":{})", !excluded.empty(),
-                                        sql.query(kDatabaseFacts).view(0, 0), skip == 0 ? json_of(notes) : "[]");
   std::string page;
+  JsonWriter json(page);
+  json.begin_object().key("is_partial").boolean(!excluded.empty()).key("database").raw(sql.query(kDatabaseFacts).view(0, 0));
+  json.key("notes").raw(skip == 0 ? json_of(notes) : "[]");
+  const std::size_t facts_bytes = page.size() - 1;
+  json.key("definitions").begin_array();
+  const std::size_t list_start = page.size();
   std::size_t next = skip;
   for (; next < definitions.size(); ++next) {
     const std::string item = definitions[next].to_json();
-    if (facts.size() + page.size() + item.size() <= kPageBytesMax) {
-      sql::append_item(page, item, ",");
-    } else if (page.empty()) {
+    if (facts_bytes + (page.size() - list_start) + item.size() <= kPageBytesMax) {
+      json.raw(item);
+    } else if (next == skip) {
       compare::reject_request(fmt::format("the definition of {} exceeds 1 MB", definitions[next].key));
     } else {
       break;
     }
   }
-  return fmt::format(R"({{{},"definitions":[{}],"next":{}}})", facts, page, next < definitions.size() ? std::to_string(next) : "null");
+  json.end_array().key("next");
+  (next < definitions.size() ? json.number(next) : json.null()).end_object();
+  return page;
+}
+
+std::string text_response(std::string_view name, std::string_view text) {
+  std::string response;
+  JsonWriter(response).begin_object().key(name).raw(json_of(text)).end_object();
+  return response;
 }
 
 // The server may still be closing the connector's session.
@@ -174,8 +187,8 @@ std::string move_from(Connection& sql, const Context& context, const ActionReque
     if (!source.slot.empty()) drop_slot_and_publication(sql, context, source);
     return "{}";
   }
-  if (!source.obstacle.empty()) return fmt::format(R"({{"obstacle":{}}})", json_of(source.obstacle));
-  if (stage == "probe") return fmt::format(R"({{"program":{}}})", json_of(find_program(sql, context)));
+  if (!source.obstacle.empty()) return text_response("obstacle", source.obstacle);
+  if (stage == "probe") return text_response("program", find_program(sql, context));
   sql.set_up(postgres::Workload::kAction);
   if (stage == "large_objects") return read_large_objects(sql, arguments["next"]);
   const std::int64_t skip = std::max<std::int64_t>(arguments["next"].as_int64().value_or(0), 0);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 
@@ -49,11 +50,10 @@ void BytesAsText::convert(mirror::Field& field) {
     throw RecordError(std::string(error_code_), fmt::format("the bytes for the text column {} are not UTF-8", quote(field.name)),
                       {.hint = "Give the column a binary type."});
   }
-  std::string object = "{";
-  append_json_string(field.value.key(), object);
-  append_json_string(text, object += ':');
+  std::string object;
+  JsonWriter(object, JsonWriter::Text::kUnchecked).begin_object().key(field.value.key()).string(text).end_object();
   if (used_documents_ == documents_.size()) documents_.emplace_back();
-  field.value = *documents_[used_documents_++].parse(object += '}').begin();
+  field.value = *documents_[used_documents_++].parse(object).begin();
 }
 
 bool BytesAsText::convert(const mirror::TrackedTable& table, std::string_view column, std::string& value) {

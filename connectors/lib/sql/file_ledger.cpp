@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/sql/load_steps.hpp"
 #include "connectors/lib/sql/text.hpp"
@@ -47,13 +48,12 @@ struct LoadedFiles {
 }
 
 void write_ledger_rows(const FileLedger::Rows& rows, const std::string& path) {
-  std::string json = "[";
-  for (const std::vector<std::string>& row : rows) {
-    json += json.size() > 1 ? ",[" : "[";
-    for (const std::string& value : row) append_json_string(value, json.append(json.back() == '[' ? "" : ","));
-    json += ']';
-  }
-  if (!(std::ofstream(path) << json << ']' << std::flush)) refuse_load("cannot write " + path);
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  json.begin_array();
+  for (const std::vector<std::string>& row : rows) json.strings(row);
+  json.end_array();
+  if (!(std::ofstream(path) << text << std::flush)) refuse_load("cannot write " + path);
 }
 
 // The table and path of each file of the SOURCE that is in none of today's tables. They matter only while one of these has no files.

@@ -6,34 +6,43 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
 
-std::string load_json_text(std::string_view text) {
-  std::string json;
-  append_json_string(text, json);
-  return json;
+std::string loaded_column_json(const LoadedTable::Column& column) {
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("name").string(column.name).key("type").string(format_type(column.type)).key("native").string(column.native);
+  json.key("required").boolean(column.required).key("generated").boolean(column.generated).key("widens").boolean(column.widens);
+  json.end_object();
+  return out;
 }
 
+// The response has a space after each comma of its two arrays, which JsonWriter does not write.
 std::string loaded_table_json(const LoadedTable& table) {
   std::string key;
-  for (const std::string& name : table.key) append_item(key, load_json_text(name));
+  for (const std::string& name : table.key) append_item(key, cdc::json_quote(name));
   std::string columns;
-  for (const LoadedTable::Column& column : table.columns) {
-    append_item(columns, fmt::format(R"({{"name":{},"type":{},"native":{},"required":{},"generated":{},"widens":{}}})",
-                                     load_json_text(column.name), load_json_text(format_type(column.type)), load_json_text(column.native),
-                                     column.required, column.generated, column.widens));
+  for (const LoadedTable::Column& column : table.columns) append_item(columns, loaded_column_json(column));
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("name").string(table.name).key("exists").boolean(table.exists).key("has_rows");
+  table.has_rows ? json.boolean(*table.has_rows) : json.null();
+  json.key("is_ours").boolean(table.is_ours).key("may_hide_references").boolean(table.may_hide_references);
+  json.key("key").raw(fmt::format("[{}]", key)).key("columns").raw(fmt::format("[{}]", columns)).key("known");
+  if (table.known) {
+    json.begin_object().key("files").number(table.known->files).key("last_entry").number(table.known->last_entry).end_object();
+  } else {
+    json.null();
   }
-  const std::string known =
-      table.known ? fmt::format(R"({{"files":{},"last_entry":{}}})", table.known->files, table.known->last_entry) : "null";
-  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"may_hide_references":{},"key":[{}],"columns":[{}],)"
-                     R"("known":{}}})",
-                     load_json_text(table.name), table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours,
-                     table.may_hide_references, key, columns, known);
+  json.end_object();
+  return out;
 }
 
 std::string folded_table_name(std::string_view name, bool folds_separators) {
@@ -51,17 +60,22 @@ std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view argume
   const JsonValue request = document.parse(arguments);
   const std::string step = compare::text_argument(request["step"], "step");
   if (step == "describe") return loaded_table_json(steps.describe(request["is_named"].as_bool().value_or(false)));
-  if (step == "begin") return fmt::format(R"({{"direct":{}}})", !steps.begin());
-  if (step == "status")
-    return fmt::format(R"({{"state":"{}"}})", kStates.at(static_cast<std::size_t>(steps.status(request["token"].text()))));
-  if (step == "publish") {
+  std::string response;
+  JsonWriter json(response);
+  json.begin_object();
+  if (step == "begin") {
+    json.key("direct").boolean(!steps.begin());
+  } else if (step == "status") {
+    json.key("state").string(kStates.at(static_cast<std::size_t>(steps.status(request["token"].text()))));
+  } else if (step == "publish") {
     steps.publish(compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows"));
   } else if (step == "forget") {
     steps.forget();
   } else {
     return std::nullopt;
   }
-  return "{}";
+  json.end_object();
+  return response;
 }
 
 std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted, bool is_named) {

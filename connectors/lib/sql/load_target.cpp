@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
@@ -39,14 +40,17 @@ void drop_empty_bookkeeping(const LoadTarget& target) {
 }
 
 std::string problems_response(const LoadTarget& target, const LoadTarget::Step& step) {
-  std::string problems;
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("problems").begin_array();
   for (const auto& [text, hint] : step ? step() : std::vector<LoadTarget::Problem>()) {
-    append_json_string(text, problems += problems.empty() ? R"({"text":)" : R"(,{"text":)");
-    append_json_string(hint, problems += R"(,"hint":)");
-    problems += '}';
+    json.begin_object().key("text").string(text).key("hint").string(hint).end_object();
   }
+  json.end_array();
   const bool has_work = step && target.exists(quote(kSuspendedTable, target.name_quote));
-  return fmt::format(R"({{"problems":[{}]{}}})", problems, has_work ? "" : R"(,"validates":false)");
+  if (!has_work) json.key("validates").boolean(false);
+  json.end_object();
+  return response;
 }
 
 void truncate_existing(const LoadTarget& target, const std::vector<LoadTarget::Name>& names) {
@@ -93,10 +97,11 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
   JsonDocument document;
   const JsonValue request = document.parse(arguments);
   const std::string step = compare::text_argument(request["step"], "step");
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
   if (step == "identify") {
-    std::string response = R"({"database":)";
-    append_json_string(target.identity(), response);
-    return response + "}";
+    json.begin_object().key("database").string(target.identity()).end_object();
+    return response;
   }
   if (step == "forget") {
     forget_connector_rows(target);
@@ -104,7 +109,10 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
     return "{}";
   }
   if (step == "restore" || step == "validate") return problems_response(target, step == "restore" ? target.restore : target.validate);
-  if (step == "offset") return fmt::format(R"({{"offset":{}}})", stored_offset_sum(target));
+  if (step == "offset") {
+    json.begin_object().key("offset").raw(stored_offset_sum(target)).end_object();
+    return response;
+  }
   if (step == "supersede") {
     supersede_other_copies(target, std::string(request["prefix"].text()));
     return "{}";
@@ -115,14 +123,12 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
   for (const JsonValue table : request["tables"])
     names.push_back(target.target_of(std::string(table["schema"].text()), compare::text_argument(table["name"], "name")));
   if (step == "truncate") truncate_existing(target, names);
-  std::string tables;
   const std::vector<std::string> counts = count_rows(target, names, step == "count" ? "" : " LIMIT 1");
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    tables += tables.empty() ? R"({"name":)" : R"(,{"name":)";
-    append_json_string(names[i].shown, tables);
-    tables += fmt::format(R"(,"rows":{}}})", counts.at(i));
-  }
-  return fmt::format(R"({{"tables":[{}]}})", tables);
+  json.begin_object().key("tables").begin_array();
+  for (std::size_t i = 0; i < names.size(); ++i)
+    json.begin_object().key("name").string(names[i].shown).key("rows").raw(counts.at(i)).end_object();
+  json.end_array().end_object();
+  return response;
 }
 
 }  // namespace sluice::sql

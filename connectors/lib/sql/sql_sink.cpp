@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/mirror/maintenance.hpp>
 
 #include "connectors/lib/offsets/partition_list.hpp"
@@ -121,9 +122,10 @@ std::string SqlSink::forget_offsets(const ActionRequest& request) {
   } catch (const ConnectorError& error) {
     if (needs_table || !session->is_table_fault(error)) throw;
     // The table may have rows from before a grant was revoked, which the sink would use once the grant is back.
-    std::string result = R"({"offsets_valid_from":)";
-    append_json_string(session->query(fmt::format("SELECT {}", dialect_.now)).at(0).at(0), result);
-    return result + '}';
+    const std::string now = session->query(fmt::format("SELECT {}", dialect_.now)).at(0).at(0);
+    std::string result;
+    JsonWriter(result, JsonWriter::Text::kUnchecked).begin_object().key("offsets_valid_from").string(now).end_object();
+    return result;
   }
   try {
     session->query("DELETE " + rows);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // SqlSink with the setting `load`.
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/sql/load_steps.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
@@ -46,9 +47,9 @@ std::string SqlSink::act(const ActionRequest& request) {
   const JsonValue arguments = document.parse(request.arguments);
   check_loaded_rows(direct_rows_, compare::integer_argument<std::uint64_t>(arguments["rows"].text(), "rows"));
   if (arguments["commit"].as_bool().value_or(false)) std::exchange(session_, nullptr)->query("COMMIT");
-  std::string response = R"({"token":)";
-  append_json_string(direct_token_, response);
-  return response + "}";
+  std::string response;
+  JsonWriter(response, JsonWriter::Text::kUnchecked).begin_object().key("token").string(direct_token_).end_object();
+  return response;
 }
 
 }  // namespace sluice::sql

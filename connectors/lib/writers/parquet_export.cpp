@@ -4,6 +4,7 @@
 #include <fstream>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/parquet/file_writer.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
@@ -91,10 +92,9 @@ class SpoolConverter {
 }  // namespace
 
 std::string spool_header(std::string_view name, std::string_view value) {
-  std::string line = R"({"name":)";
-  append_json_string(name, line);
-  append_json_string(value, line.append(R"(,"value":)"));
-  return line + "}\n";
+  std::string line;
+  JsonWriter(line, JsonWriter::Text::kUnchecked).begin_object().key("name").string(name).key("value").string(value).end_object();
+  return line + '\n';
 }
 
 std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const parquet::WriterSettings& settings,

@@ -7,6 +7,7 @@
 
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/csv_writer.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
@@ -26,9 +27,8 @@ bool is_ambiguous_field(std::string_view text) {
          text.starts_with("\xEF\xBB\xBF") || text.find('|') != std::string_view::npos;
 }
 
-void append_original_member(const TableColumn& column, std::string_view text, std::string& out) {
-  append_json_string(values::original_column(column.name), out.append(","));
-  append_json_string(text, out.append(":"));
+void append_original_member(const TableColumn& column, std::string_view text, JsonWriter& json) {
+  json.key(values::original_column(column.name)).string(text);
 }
 
 // Takes a member of cdc::kColumnsHeader. Its first item is the type, and its fourth the base type of a domain.
@@ -59,7 +59,6 @@ RowEncoder::RowEncoder(TableFormat format, const CsvSettings& csv, TableSchema t
 void RowEncoder::add_column(TableColumn column) {
   indexes_.emplace(column.name, table_.columns.size());
   append_json_string(column.name, labels_.emplace_back());
-  labels_.back() += ':';
   nested_.emplace_back();
   table_.columns.push_back(std::move(column));
 }
@@ -177,18 +176,14 @@ void RowEncoder::append_csv_row(std::string& out) {
 void RowEncoder::append_json_row(std::string& out) {
   // A database's change lacks a large value that has not changed, which must not pass for a null.
   const bool omits_missing = table_.has_database_text && !is_missing_.empty();
-  const std::size_t start = out.append("{").size();
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (std::size_t i = 0; i < cells_.size(); ++i) {
     if (omits_missing && is_missing_[i]) continue;
-    if (out.size() > start) out += ',';
-    append_json_cell(table_.columns[i], cells_[i], out.append(labels_[i]));
+    append_json_cell(table_.columns[i], cells_[i], json.raw_key(labels_[i]));
   }
-  for (const JsonValue field : other_fields_) {
-    if (out.size() > start) out += ',';
-    append_json_string(field.key(), out);
-    field.append_json(out.append(":"));
-  }
-  out += '}';
+  for (const JsonValue field : other_fields_) json.key(field.key()).value(field);
+  json.end_object();
 }
 
 void RowEncoder::append_csv_text(std::string_view text, bool may_be_formula, std::string& out) const {
@@ -217,16 +212,17 @@ void RowEncoder::append_csv_cell(const Type& type, blocks::Cell cell, std::strin
   append_csv_text(cell.text, is_string, out);
 }
 
-void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, std::string& out) {
+void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, JsonWriter& json) {
+  std::string& out = json.next_value();
   if (cell.kind != blocks::CellKind::kQuoted) {
     out += cell.kind == blocks::CellKind::kNull ? "null" : cell.text;
     if (column.type.kind == TypeKind::kJson && cell.kind == blocks::CellKind::kBare && cell.text == "null")
-      append_original_member(column, cell.text, out);
+      append_original_member(column, cell.text, json);
     return;
   }
   const TypeKind kind = format_ == TableFormat::kParquet ? TypeKind::kString : column.type.kind;
   if (table_.has_database_text) {
-    if (kind == TypeKind::kJson) return append_document(column, cell.text, out);
+    if (kind == TypeKind::kJson) return append_document(column, cell.text, out, json);
     if (kind == TypeKind::kList && append_array(column.type.children.front().kind, cell.text, out)) return;
     if (is_finite_number(kind, cell.text)) {
       out += cell.text;
@@ -237,7 +233,7 @@ void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, 
 }
 
 // JSON's null would pass for SQL's, and a string for a document's text. They get an original, as does a document that is too deep.
-void RowEncoder::append_document(const TableColumn& column, std::string_view text, std::string& out) {
+void RowEncoder::append_document(const TableColumn& column, std::string_view text, std::string& out, JsonWriter& json) {
   JsonValue value;
   try {
     value = document_.parse(text);
@@ -248,7 +244,7 @@ void RowEncoder::append_document(const TableColumn& column, std::string_view tex
   value.append_json(out);
   const bool is_respelled = verbatim_.contains(column.name) && std::string_view(out).substr(start) != text;
   if (!is_respelled && value.exists() && !value.is_null() && value.kind() != JsonKind::kString) return;
-  append_original_member(column, text, out);
+  append_original_member(column, text, json);
 }
 
 // An array with bounds, several dimensions or documents as its items stays text.
@@ -257,20 +253,20 @@ bool RowEncoder::append_array(TypeKind element, std::string_view text, std::stri
   values::ArrayScanner scanner(text);
   if (element == TypeKind::kJson || element == TypeKind::kOther || scanner.has_bounds() || scanner.next() != Token::kOpen) return false;
   const std::size_t start = out.size();
-  out += '[';
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_array();
   Token token = scanner.next();
   for (; token == Token::kItem || token == Token::kNull; token = scanner.next()) {
-    if (out.size() > start + 1) out += ',';
     const std::string_view item = token == Token::kNull ? "null" : scanner.item(scratch_);
     if (token == Token::kNull || is_finite_number(element, item)) {
-      out += item;
+      json.raw(item);
     } else if (element == TypeKind::kBool) {
-      out += item == "t" ? "true" : "false";
+      json.boolean(item == "t");
     } else {
-      append_json_string(item, out);
+      json.string(item);
     }
   }
-  out += ']';
+  json.end_array();
   if (token != Token::kClose) out.resize(start);
   return token == Token::kClose;
 }

@@ -10,6 +10,7 @@
 #include <sluice/blocks/block.hpp>
 #include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/writers/settings.hpp"
 
@@ -45,8 +46,9 @@ class RowEncoder {
   void append_csv_text(std::string_view text, bool may_be_formula, std::string& out) const;
   void append_csv_cell(const Type& type, blocks::Cell cell, std::string& out);
   void append_json_row(std::string& out);
-  void append_json_cell(const TableColumn& column, blocks::Cell cell, std::string& out);
-  void append_document(const TableColumn& column, std::string_view text, std::string& out);
+  void append_json_cell(const TableColumn& column, blocks::Cell cell, JsonWriter& json);
+  // `out` is json.next_value().
+  void append_document(const TableColumn& column, std::string_view text, std::string& out, JsonWriter& json);
   [[nodiscard]] bool append_array(TypeKind element, std::string_view text, std::string& out);
   [[nodiscard]] std::string_view as_hex(std::string_view binary);
 
@@ -55,7 +57,7 @@ class RowEncoder {
   bool selects_fields_;
   TableSchema table_;
   std::map<std::string, std::size_t, std::less<>> indexes_;  // of the first column with each name
-  std::vector<std::string> labels_;                          // "name":
+  std::vector<std::string> labels_;                          // the names as JSON strings
   std::set<std::string> verbatim_;                           // the columns whose documents keep their white space
   // The current row.
   std::vector<blocks::Cell> cells_;

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include <sluice/blocks/batch.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/writers/parquet_export.hpp"
@@ -124,12 +125,11 @@ std::string TableExport::finish(std::string_view arguments, const Context& conte
   }
   if (::access(marker_path().c_str(), F_OK) == 0)
     throw FatalError("file.export", "the end of the file could not be written", {.hint = "Check the free space, and try again."});
-  std::string inexact;
-  if (is_parquet()) {
-    for (const std::string& name : convert_to_parquet(rows_path(), settings_.path, settings_.parquet, context))
-      append_json_string(name, inexact.append(inexact.empty() ? "" : ","));
-  }
-  return fmt::format(R"({{"inexact":[{}]}})", inexact);
+  std::set<std::string> inexact;
+  if (is_parquet()) inexact = convert_to_parquet(rows_path(), settings_.path, settings_.parquet, context);
+  std::string response;
+  JsonWriter(response, JsonWriter::Text::kUnchecked).begin_object().key("inexact").strings(inexact).end_object();
+  return response;
 }
 
 }  // namespace sluice::writers

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/sql/mirror/moved_tables.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -64,9 +66,10 @@ bool is_own_topic(std::string_view topic, const cdc::TableInfo& info) {
 }  // namespace
 
 std::string MissedStarts::Gap::encode() const {
-  std::string ids;
-  for (const std::string& id : begun) append_item(ids, cdc::json_quote(id), ",");
-  return fmt::format(R"({{"confirmed":{},"begun":[{}]}})", confirmed, ids);
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("confirmed").boolean(confirmed).key("begun").strings(begun).end_object();
+  return text;
 }
 
 MissedStarts::Gap MissedStarts::Gap::decode(std::string_view text) {

@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -115,11 +117,12 @@ void Tracking::follow(const TrackedTable& before, const TrackedTable& after) {
 }
 
 std::string SourceRow::encode() const {
-  std::string moves;
-  for (const std::string& label : left_behind) append_item(moves, cdc::json_quote(label), ",");
-  if (!moves.empty()) moves = fmt::format(R"(,"refill":{},"left_behind":[{}])", static_cast<int>(refill), moves);
-  return fmt::format(R"({{"database":{},"target":{},"columns":{}{}}})", cdc::json_quote(database), cdc::json_quote(target),
-                     cdc::json_quote(columns), moves);
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("database").string(database).key("target").string(target).key("columns").string(columns);
+  if (!left_behind.empty()) json.key("refill").number(static_cast<int>(refill)).key("left_behind").strings(left_behind);
+  json.end_object();
+  return text;
 }
 
 SourceRow SourceRow::decode(const std::string& name, std::string_view text) {

@@ -23,7 +23,8 @@ class ConnectRow {
   std::string table_;
   std::string error_code_;
   std::vector<std::optional<debezium::Field>> fields_;
-  std::string start_;  // up to the first value
+  std::vector<std::string> quoted_names_;
+  std::string schema_;
 };
 
 }  // namespace sluice::sql

@@ -1,22 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/polling/cursor.hpp"
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
-
-#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
-
-std::string json_list(const std::vector<std::string>& items) {
-  std::string list;
-  for (const std::string& item : items) append_item(list, cdc::json_quote(item), ",");
-  return list;
-}
 
 std::vector<std::string> read_list(JsonValue array) {
   std::vector<std::string> items;
@@ -68,15 +58,19 @@ void Cursors::advance(std::size_t table, CursorValues values) {
 }
 
 std::string Cursors::encode() const {
-  const std::string columns = json_list(settings_->cursor_columns);
-  const char* const padding = trims_padding_ ? R"(,"trims_padding":true)" : "";
-  if (settings_->tables.empty())
-    return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]{}}})", cdc::json_quote(settings_->table), columns, json_list(values_),
-                       padding);
-  std::string tables;
-  for (std::size_t i = 0; i < settings_->tables.size(); ++i)
-    append_item(tables, fmt::format("{}:[{}]", cdc::json_quote(settings_->tables[i]), json_list(of(i))), ",");
-  return fmt::format(R"({{"tables":{{{}}},"columns":[{}]{}}})", tables, columns, padding);
+  std::string state;
+  JsonWriter json(state, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  if (settings_->tables.empty()) {
+    json.key("table").string(settings_->table).key("columns").strings(settings_->cursor_columns).key("cursor").strings(values_);
+  } else {
+    json.key("tables").begin_object();
+    for (std::size_t i = 0; i < settings_->tables.size(); ++i) json.key(settings_->tables[i]).strings(of(i));
+    json.end_object().key("columns").strings(settings_->cursor_columns);
+  }
+  if (trims_padding_) json.key("trims_padding").boolean(true);
+  json.end_object();
+  return state;
 }
 
 }  // namespace sluice::sql

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::clickhouse_sink {
 
@@ -52,12 +53,10 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
   if (!encoder_.has_converted()) {
     payload_.append_to(out, settings_.id_column, id);
   } else {
-    out.append("{").append(encoder_.members());
-    if (!id.empty()) {
-      append_json_string(settings_.id_column, out += encoder_.members().empty() ? "" : ",");
-      append_json_string(id, out += ':');
-    }
-    out += '}';
+    JsonWriter json(out, JsonWriter::Text::kUnchecked);
+    json.begin_object().raw_members(encoder_.object());
+    if (!id.empty()) json.key(settings_.id_column).string(id);
+    json.end_object();
   }
   out += '\n';
 }

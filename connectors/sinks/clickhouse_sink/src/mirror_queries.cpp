@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/addresses.hpp>
 
 #include "bytes_text.hpp"
@@ -36,22 +37,18 @@ bool has_nullable(const MirrorTable& table, ColumnNames columns) {
   return std::ranges::any_of(columns, [&](const std::string& name) { return is_nullable(table.columns.at(name).type); });
 }
 
-void append_stored_value(const Type& type, JsonValue value, std::string& out) {
+void append_stored_value(const Type& type, JsonValue value, JsonWriter& json) {
   if (type.kind == TypeKind::kList && value.kind() == JsonKind::kArray) {
-    out += '[';
-    for (const JsonValue item : value) {
-      append_stored_value(type.children[0], item, out);
-      out += ',';
-    }
-    if (out.ends_with(',')) out.pop_back();
-    out += ']';
+    json.begin_array();
+    for (const JsonValue item : value) append_stored_value(type.children[0], item, json);
+    json.end_array();
   } else if ((type.kind == TypeKind::kFloat || type.kind == TypeKind::kDouble) && value.kind() == JsonKind::kString) {
     const std::string_view infinity = value.text().starts_with('-') ? "-Infinity" : "Infinity";
-    append_json_string(value.text().ends_with("nan") ? "NaN" : infinity, out);
+    json.string(value.text().ends_with("nan") ? "NaN" : infinity);
   } else if (values::address_bits(type) == values::kIpv6Bits && value.kind() == JsonKind::kString) {
-    append_json_string(values::respell_address(value.text()), out);
+    json.string(values::respell_address(value.text()));
   } else {
-    value.append_json(out);
+    json.value(value);
   }
 }
 
@@ -65,8 +62,10 @@ std::string selected_columns(const MirrorTable& table, ColumnNames columns) {
   return join_columns(columns, [&](const std::string& name) { return bytes_to_text(table, name); });
 }
 
-std::string numbered_object(std::string_view members, std::size_t number) {
-  return fmt::format(R"({{{}"_sluice_row":{}}})", members, number);
+std::string numbered_object(std::string_view object, std::size_t number) {
+  std::string out;
+  JsonWriter(out).begin_object().raw_members(object).key("_sluice_row").number(number).end_object();
+  return out;
 }
 
 std::string_view key_settings(const MirrorTable& table) {
@@ -116,10 +115,8 @@ std::string lookup_query(const MirrorTable& table, std::string_view qualified_na
       qualified_name, key_condition(table, key, objects), kDeletedColumn, parsed_rows(table, key, objects), join, key_settings(table));
 }
 
-void append_stored_member(const MirrorTable& table, const std::string& column, JsonValue value, std::string& out) {
-  append_json_string(column, out);
-  append_stored_value(table.columns.at(column).stored, value, out += ':');
-  out += ',';
+void append_stored_member(const MirrorTable& table, const std::string& column, JsonValue value, JsonWriter& json) {
+  append_stored_value(table.columns.at(column).stored, value, json.key(column));
 }
 
 }  // namespace sluice::clickhouse_sink

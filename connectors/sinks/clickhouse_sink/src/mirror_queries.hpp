@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/json_writer.hpp>
+
 #include "mirror_tables.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -15,8 +17,8 @@ using ColumnNames = std::span<const std::string>;
 [[nodiscard]] std::string quoted_columns(ColumnNames columns);
 // The same for a result, in which bytes must be text. Such a column has no usable name.
 [[nodiscard]] std::string selected_columns(const MirrorTable& table, ColumnNames columns);
-// `members` each have a trailing comma.
-[[nodiscard]] std::string numbered_object(std::string_view members, std::size_t number);
+// Adds the member _sluice_row to a JSON object.
+[[nodiscard]] std::string numbered_object(std::string_view object, std::size_t number);
 
 // The end of a query that has a key_condition.
 [[nodiscard]] std::string_view key_settings(const MirrorTable& table);
@@ -28,7 +30,7 @@ using ColumnNames = std::span<const std::string>;
 // Selects the `columns` of the rows with these keys, oldest first, and then the object's number as _sluice_row.
 [[nodiscard]] std::string lookup_query(const MirrorTable& table, std::string_view qualified_name, ColumnNames key, ColumnNames columns,
                                        std::string_view objects);
-// Appends a selected value as an event spells it, with its name and a trailing comma.
-void append_stored_member(const MirrorTable& table, const std::string& column, JsonValue value, std::string& out);
+// Adds a selected value to the open object, as an event spells it.
+void append_stored_member(const MirrorTable& table, const std::string& column, JsonValue value, JsonWriter& json);
 
 }  // namespace sluice::clickhouse_sink

@@ -10,6 +10,8 @@
 #include <set>
 #include <utility>
 
+#include <sluice/json_writer.hpp>
+
 namespace sluice::clickhouse_sink {
 namespace {
 
@@ -55,8 +57,24 @@ void visit_selected(JsonValue row, ColumnNames columns, const Visit& visit) {
   }
 }
 
-std::string object_of_members(std::string_view members) {
-  return fmt::format("{{{}}}", members.substr(0, members.empty() ? 0 : members.size() - 1));
+// Returns an object with the members that `add_members` writes.
+template <typename AddMembers>
+std::string json_object_of(const AddMembers& add_members) {
+  std::string object;
+  JsonWriter json(object, JsonWriter::Text::kUnchecked);
+  add_members(json.begin_object());
+  json.end_object();
+  return object;
+}
+
+// Returns those of a row's selected `columns` that `is_wanted` accepts, as an event spells them.
+template <typename IsWanted>
+std::string stored_object(const MirrorTable& table, JsonValue row, ColumnNames columns, const IsWanted& is_wanted) {
+  return json_object_of([&](JsonWriter& json) {
+    visit_selected(row, columns, [&](const std::string& column, JsonValue value) {
+      if (is_wanted(column)) append_stored_member(table, column, value, json);
+    });
+  });
 }
 
 std::uint64_t selected_version(JsonValue rows) {
@@ -82,32 +100,29 @@ void MirrorRows::check_date(const MirrorTable& table, const mirror::Field& field
                     {.hint = "change the column to String, or correct the value and request a snapshot"});
 }
 
-void MirrorRows::append_field(const MirrorTable& table, const mirror::Field& field, std::string& out) {
+void MirrorRows::append_field(const MirrorTable& table, const mirror::Field& field, JsonWriter& json) {
   const Column& column = table.columns.find(field.name)->second;
   if (field.typed != nullptr) {
-    append_json_string(field.name, out);
-    const std::size_t start = (out += ':').size();
+    std::string& out = json.key(field.name).next_value();
+    const std::size_t start = out.size();
     values::append_json(*field.typed, values::JsonStyle::kEvent, out);
     if (!column.has_usual_type) static_cast<void>(table.check_loss(field.name, new_document_.parse(std::string_view(out).substr(start))));
-    out += ',';
     return;
   }
   const std::string_view type = bare_type(column.type);
   const bool is_text = field.value.kind() == JsonKind::kString;
   if (is_text && type.starts_with("Date")) check_date(table, field);
   static_cast<void>(table.check_loss(field.name, field.value));
-  append_json_string(field.name, out);
-  out += ':';
+  json.key(field.name);
   if (const std::string_view text = field.value.text(); is_text && type == "Bool" && (text == "t" || text == "f")) {
-    out += text == "t" ? "true" : "false";  // a PostgreSQL domain
+    json.boolean(text == "t");  // a PostgreSQL domain
   } else {
-    field.value.append_json(out);
+    json.value(field.value);
   }
-  out += ',';
 }
 
 // With a sorting key that lacks one of the fields, different rows would merge.
-std::string MirrorRows::key_members(const MirrorTable& table, std::span<const mirror::Field> fields) {
+std::string MirrorRows::key_object(const MirrorTable& table, std::span<const mirror::Field> fields) {
   const auto is_sorted = [&](const mirror::Field& field) { return std::ranges::count(table.key, field.name) > 0; };
   if (fields.empty() || !std::ranges::all_of(fields, is_sorted) || (fields.size() != table.key.size() && !table.may_have_longer_key)) {
     std::vector<std::string_view> names(fields.size());
@@ -117,12 +132,12 @@ std::string MirrorRows::key_members(const MirrorTable& table, std::span<const mi
         fmt::format("{} is sorted by ({}), but the source's key is ({})", table.name, fmt::join(table.key, ", "), fmt::join(names, ", ")),
         {.hint = "create the table again, with the key's columns in ORDER BY; further columns need native_types"});
   }
-  std::string members;
-  for (const std::string& column : table.key) {
-    if (const auto field = std::ranges::find(fields, column, &mirror::Field::name); field != fields.end())
-      append_field(table, *field, members);
-  }
-  return members;
+  return json_object_of([&](JsonWriter& json) {
+    for (const std::string& column : table.key) {
+      if (const auto field = std::ranges::find(fields, column, &mirror::Field::name); field != fields.end())
+        append_field(table, *field, json);
+    }
+  });
 }
 
 void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Table& source, const mirror::RowOperation& operation) {
@@ -132,22 +147,25 @@ void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Tabl
   }
   Row row{.kind = operation.kind, .key = {}, .must_exist = operation.must_exist};
   if (operation.row_id.empty()) {
-    row.key = key_members(*table, operation.key);
+    row.key = key_object(*table, operation.key);
   } else if (table->is_keyless()) {
-    append_json_string(operation.row_id, row.key = fmt::format(R"("{}":)", kRowIdColumn));
-    row.key += ',';
+    row.key = json_object_of([&](JsonWriter& json) { json.key(kRowIdColumn).string(operation.row_id); });
   } else {
     throw RecordError("clickhouse.rejected", fmt::format("the change event has no key, but table {} has one", table->name),
                       {.hint = fmt::format("give the source table a primary key, or sort the target by a String column {}", kRowIdColumn)});
   }
+  row.values.clear();
+  JsonWriter members(row.values, JsonWriter::Text::kUnchecked);
+  members.begin_object();
   for (const mirror::Field& field : operation.kind == OperationKind::kDelete ? std::span<const mirror::Field>() : operation.values) {
     if (!table->columns.contains(field.name)) {
       if (settings_.ignore_unknown_fields) continue;
       throw TransientError("clickhouse.missing_column", fmt::format("{} has no column {}", table->name, field.name),
                            {.hint = "add or rename the column with ALTER TABLE, or set ignore_unknown_fields"});
     }
-    if (!has_field(operation.key, field.name)) append_field(*table, field, row.values);
+    if (!has_field(operation.key, field.name)) append_field(*table, field, members);
   }
+  members.end_object();
   const auto has_same_key = [&](const Buffer& buffer) {
     const auto is_field = [&](const std::string& column) { return has_field(operation.key, column); };
     return operation.key.empty() || (buffer.key.size() == operation.key.size() && std::ranges::all_of(buffer.key, is_field));
@@ -171,9 +189,7 @@ void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys
       for (const JsonValue row : server_.select_by_values(lookup_query(table, server_.qualify(table.name), buffer.key, columns, objects))) {
         const auto number = static_cast<std::size_t>(row["_sluice_row"].as_int64().value_or(-1));
         if (number >= keys.size()) throw ConnectorError("http.invalid_response", "the server returned a row that was not requested");
-        std::string& values = rows[keys[number]].emplace_back();
-        visit_selected(row, columns,
-                       [&](const std::string& column, JsonValue value) { append_stored_member(table, column, value, values); });
+        rows[keys[number]].push_back(stored_object(table, row, columns, [](const std::string& /*column*/) { return true; }));
       }
       return;
     } catch (const RecordError&) {
@@ -185,14 +201,14 @@ void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys
 }
 
 void MirrorRows::add_unchanged_values(const Buffer& buffer, std::string_view old, Row& row) {
-  const JsonValue changed = new_document_.parse(object_of_members(row.values));
-  for (const JsonValue member : old_document_.parse(object_of_members(old))) {
-    const bool is_owners = buffer.deletes_need_values() && std::ranges::count(buffer.kept, member.key()) == 0;
-    if (is_owners || changed[member.key()].exists()) continue;
-    append_json_string(member.key(), row.values);
-    member.append_json(row.values += ':');
-    row.values += ',';
-  }
+  const JsonValue changed = new_document_.parse(row.values);
+  row.values = json_object_of([&](JsonWriter& json) {
+    json.raw_members(row.values);
+    for (const JsonValue member : old_document_.parse(old)) {
+      const bool is_owners = buffer.deletes_need_values() && std::ranges::count(buffer.kept, member.key()) == 0;
+      if (!is_owners && !changed[member.key()].exists()) json.key(member.key()).value(member);
+    }
+  });
 }
 
 // Adds the unchanged values to each update, and removes those without a row. If rows can move, each change first deletes the old row.
@@ -249,8 +265,10 @@ void MirrorRows::flush() {
       if (!body.empty() && body.size() + row.key.size() + row.values.size() >= settings_.max_request_size.bytes) {
         server_.insert(name, std::exchange(body, {}), server_.new_token(), buffer.table->conversion);
       }
-      fmt::format_to(std::back_inserter(body), "{{{}{}\"{}\":{},\"{}\":{}}}\n", row.key, row.values, kVersionColumn, row.version,
-                     kDeletedColumn, row.kind == OperationKind::kDelete ? 1 : 0);
+      JsonWriter json(body, JsonWriter::Text::kUnchecked);
+      json.begin_object().raw_members(row.key).raw_members(row.values).key(kVersionColumn).number(row.version);
+      json.key(kDeletedColumn).number(row.kind == OperationKind::kDelete ? 1 : 0).end_object();
+      body += '\n';
     }
     if (!body.empty()) server_.insert(name, body, server_.new_token(), buffer.table->conversion);
   }
@@ -280,22 +298,25 @@ void MirrorRows::delete_older_rows(const MirrorTable& table, std::uint64_t since
 std::string MirrorRows::match_condition(const MirrorTable& table, const mirror::RowQuery& query) {
   if (query.matches_key) {
     std::string objects;
-    for (const std::vector<mirror::Field>& key : query.matches) objects += numbered_object(key_members(table, key), 0);
+    for (const std::vector<mirror::Field>& key : query.matches) objects += numbered_object(key_object(table, key), 0);
     return key_condition(table, key_columns(table, query.matches.front()), objects);
   }
   std::map<std::vector<std::string>, std::string> objects;  // by their columns
   for (const std::vector<mirror::Field>& match : query.matches) {
     std::vector<std::string> columns;
-    std::string members;
+    std::string object;
+    JsonWriter json(object, JsonWriter::Text::kUnchecked);
+    json.begin_object();
     bool can_match = true;
     for (const mirror::Field& field : match) {
       const auto column = table.columns.find(field.name);
       if (column == table.columns.end()) continue;
       can_match = can_match && (!is_null_field(field) || accepts_null(column->second, settings_));
       columns.emplace_back(field.name);
-      append_field(table, field, members);
+      append_field(table, field, json);
     }
-    if (can_match) objects[columns] += numbered_object(members, 0);
+    json.end_object();
+    if (can_match) objects[columns] += numbered_object(object, 0);
   }
   std::string condition = "(0";
   for (const auto& [columns, rows] : objects) condition += " OR " + values_condition(table, columns, rows);
@@ -326,20 +347,16 @@ mirror::RowPage MirrorRows::read(const MirrorTable& table, const mirror::Table& 
   for (const std::string& column : table.key) {
     if (table.is_sinks_column(column) || table.columns.at(column).is_computed || !is_source_column(source, column)) hidden.insert(column);
   }
+  const auto is_shown = [&](const std::string& column) { return !hidden.contains(column); };
   JsonValue last;
   for (const JsonValue row : rows) {
-    std::string members;
-    visit_selected(row, columns, [&](const std::string& column, JsonValue value) {
-      if (!hidden.contains(column)) append_stored_member(table, column, value, members);
-    });
-    page.rows.push_back({.id = table.is_keyless() ? std::string(row[kRowIdColumn].text()) : "", .values = object_of_members(members)});
+    page.rows.push_back(
+        {.id = table.is_keyless() ? std::string(row[kRowIdColumn].text()) : "", .values = stored_object(table, row, columns, is_shown)});
     last = row;
   }
   if (page.rows.size() < limit) return page;
-  visit_selected(last, columns, [&](const std::string& column, JsonValue value) {
-    if (std::ranges::count(table.key, column) > 0) append_stored_member(table, column, value, page.cursor);
-  });
-  page.cursor = numbered_object(page.cursor, 0);
+  const auto is_key = [&](const std::string& column) { return std::ranges::count(table.key, column) > 0; };
+  page.cursor = numbered_object(stored_object(table, last, columns, is_key), 0);
   return page;
 }
 

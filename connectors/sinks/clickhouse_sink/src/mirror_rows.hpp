@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
+
 #include "mirror_queries.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -48,11 +50,11 @@ class MirrorRows {
   void delete_older_rows(const MirrorTable& table, std::uint64_t since);
 
  private:
-  // `key` and `values` are JSON members without braces, each with a trailing comma. `values` lacks the key.
+  // `key` and `values` are JSON objects. `values` lacks the key.
   struct Row {
     mirror::RowOperation::Kind kind;
     std::string key;
-    std::string values{};
+    std::string values = "{}";
     bool must_exist = false;
     std::uint64_t version = 0;
   };
@@ -71,8 +73,8 @@ class MirrorRows {
   using KnownRows = std::map<std::string, std::vector<std::string>>;
 
   void check_date(const MirrorTable& table, const mirror::Field& field);
-  void append_field(const MirrorTable& table, const mirror::Field& field, std::string& out);
-  [[nodiscard]] std::string key_members(const MirrorTable& table, std::span<const mirror::Field> fields);
+  void append_field(const MirrorTable& table, const mirror::Field& field, JsonWriter& json);
+  [[nodiscard]] std::string key_object(const MirrorTable& table, std::span<const mirror::Field> fields);
   [[nodiscard]] std::string match_condition(const MirrorTable& table, const mirror::RowQuery& query);
   void look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows);
   void add_unchanged_values(const Buffer& buffer, std::string_view old, Row& row);

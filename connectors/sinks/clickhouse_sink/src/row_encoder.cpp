@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cfloat>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
 
@@ -35,12 +36,6 @@ bool may_exceed_double(JsonValue field) {
 
 }  // namespace
 
-std::string& RowEncoder::begin_member(std::string_view name) {
-  if (!members_.empty()) members_ += ',';
-  append_json_string(name, members_);
-  return members_ += ':';
-}
-
 values::Fit RowEncoder::decode(const std::string& name, const Column& column, JsonValue field) {
   static const Type kUndescribed;
   const Type* const described = declared_type(schema_, name);
@@ -63,7 +58,7 @@ void RowEncoder::check(std::string_view name, JsonValue value) {
   if (table_->check_loss(name, value) == Loss::kNull) defaulted_ = name;
 }
 
-void RowEncoder::add_original(const std::string& name, JsonValue field, values::Fit fit) {
+void RowEncoder::add_original(const std::string& name, JsonValue field, values::Fit fit, JsonWriter& json) {
   const std::string original = values::original_column(name);
   const bool has_column = table_->columns.contains(original);
   if (fit != values::Fit::kExact) {
@@ -73,34 +68,34 @@ void RowEncoder::add_original(const std::string& name, JsonValue field, values::
   // The source's own original is closer to the truth.
   if (!has_column || !lacks_value(row_[original])) return;
   if (fit == values::Fit::kExact) {
-    begin_member(original) += "null";
+    json.key(original).null();
     return;
   }
   std::string text = field.exists() ? "" : "null";
   if (field.exists()) values::append_original(field, text);
-  append_json_string(text, begin_member(original));
+  json.key(original).string(text);
 }
 
-void RowEncoder::add_native(const std::string& name, const Column& column, JsonValue field) {
+void RowEncoder::add_native(const std::string& name, const Column& column, JsonValue field, JsonWriter& json) {
   const values::Fit fit = decode(name, column, field);
   const bool needs_null = value_.is_null() && !is_nullable(column.type);
   if ((fit > values::Fit::kRespelled || needs_null) && column.comment.starts_with(kKeyComment))
     throw values::key_misfit(table_->shown, name);
   if (needs_null) needs_.push_back({.name = name});
-  const std::size_t start = begin_member(name).size();
-  values::append_json(value_, values::JsonStyle::kEvent, members_);
-  if (!column.has_usual_type) check(name, document_.parse(std::string_view(members_).substr(start)));
+  const std::size_t start = json.key(name).next_value().size();
+  values::append_json(value_, values::JsonStyle::kEvent, object_);
+  if (!column.has_usual_type) check(name, document_.parse(std::string_view(object_).substr(start)));
   // The originals of a nested column can have a default.
-  if (fit != values::Fit::kExact || is_nested(column.stored)) add_original(name, field, fit);
+  if (fit != values::Fit::kExact || is_nested(column.stored)) add_original(name, field, fit, json);
 }
 
 // Converts PostgreSQL's text. The server rejects any that does not fit.
-bool RowEncoder::add_owners_array(const std::string& name, const Column& column, JsonValue field) {
+bool RowEncoder::add_owners_array(const std::string& name, const Column& column, JsonValue field, JsonWriter& json) {
   if (!settings_.native_types || column.stored.kind != TypeKind::kList || field.kind() != JsonKind::kString) return false;
   if (decode(name, column, field) != values::Fit::kExact) return false;
-  const std::size_t start = begin_member(name).size();
-  values::append_json(value_, values::JsonStyle::kEvent, members_);
-  check(name, document_.parse(std::string_view(members_).substr(start)));
+  const std::size_t start = json.key(name).next_value().size();
+  values::append_json(value_, values::JsonStyle::kEvent, object_);
+  check(name, document_.parse(std::string_view(object_).substr(start)));
   return true;
 }
 
@@ -112,7 +107,7 @@ bool RowEncoder::needs_decoding(const std::string& name, const Column& column, J
   return kind == TypeKind::kDouble ? may_exceed_double(field) : kind == TypeKind::kDecimal && field.kind() == JsonKind::kNumber;
 }
 
-void RowEncoder::add_field(JsonValue field) {
+void RowEncoder::add_field(JsonValue field, JsonWriter& json) {
   const auto found = table_->columns.find(field.key());
   const bool has_column = found != table_->columns.end();
   if (field.is_null() && (field.key().starts_with(values::kOriginalPrefix) || (!has_column && settings_.field_inference().skips_nulls)))
@@ -120,13 +115,13 @@ void RowEncoder::add_field(JsonValue field) {
   if (has_column) {
     const auto& [name, column] = *found;
     if (is_sinks_comment(column.comment) && column.stored.kind != TypeKind::kOther) {
-      if (needs_decoding(name, column, field)) return add_native(name, column, field);
-    } else if (add_owners_array(name, column, field)) {
+      if (needs_decoding(name, column, field)) return add_native(name, column, field, json);
+    } else if (add_owners_array(name, column, field, json)) {
       return;
     }
   }
   check(field.key(), field);
-  field.append_json(begin_member(field.key()));
+  json.key(field.key()).value(field);
 }
 
 bool RowEncoder::needs_conversion(const SourceRow& row) const {
@@ -145,7 +140,7 @@ std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const Sou
   table_ = &table;
   schema_ = row.schema;
   row_ = row.fields;
-  members_.clear();
+  object_.clear();
   defaulted_ = {};
   needs_.clear();
   misfits_.clear();
@@ -154,10 +149,13 @@ std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const Sou
     for (const JsonValue field : row_) check(field.key(), field);
     return {};
   }
-  for (const JsonValue field : row_) add_field(field);
+  JsonWriter json(object_, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (const JsonValue field : row_) add_field(field, json);
   for (const auto& [name, column] : table.columns) {
-    if (always_needs_decoding(column) && !row_[name].exists()) add_native(name, column, {});
+    if (always_needs_decoding(column) && !row_[name].exists()) add_native(name, column, {}, json);
   }
+  json.end_object();
   if (!needs_.empty()) return needs_;
   for (const auto& [name, fit] : misfits_) report_.add(table.shown, source_name(name), fit);
   return {};

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/mirror/column_plan.hpp>
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
@@ -26,8 +27,8 @@ class RowEncoder {
   [[nodiscard]] std::vector<mirror::PlanColumn> encode(const Table& table, const SourceRow& row);
   // False if the payload can be inserted as it is.
   [[nodiscard]] bool has_converted() const { return has_converted_; }
-  // The converted row's JSON without its braces.
-  [[nodiscard]] const std::string& members() const { return members_; }
+  // The converted row's JSON.
+  [[nodiscard]] const std::string& object() const { return object_; }
   // A column in which the server will store its default instead of a null. Empty if there is none.
   [[nodiscard]] std::string_view defaulted_column() const { return defaulted_; }
 
@@ -43,11 +44,10 @@ class RowEncoder {
   [[nodiscard]] bool needs_conversion(const SourceRow& row) const;
   [[nodiscard]] bool needs_decoding(const std::string& name, const Column& column, JsonValue field) const;
   void check(std::string_view name, JsonValue value);
-  void add_field(JsonValue field);
-  void add_native(const std::string& name, const Column& column, JsonValue field);
-  [[nodiscard]] bool add_owners_array(const std::string& name, const Column& column, JsonValue field);
-  void add_original(const std::string& name, JsonValue field, values::Fit fit);
-  [[nodiscard]] std::string& begin_member(std::string_view name);
+  void add_field(JsonValue field, JsonWriter& json);
+  void add_native(const std::string& name, const Column& column, JsonValue field, JsonWriter& json);
+  [[nodiscard]] bool add_owners_array(const std::string& name, const Column& column, JsonValue field, JsonWriter& json);
+  void add_original(const std::string& name, JsonValue field, values::Fit fit, JsonWriter& json);
 
   const Settings& settings_;
   Server& server_;
@@ -62,7 +62,7 @@ class RowEncoder {
   const TableSchema* schema_ = nullptr;
   JsonValue row_;
   bool has_converted_ = false;
-  std::string members_;
+  std::string object_;
   std::string_view defaulted_;
   std::vector<mirror::PlanColumn> needs_;
   std::vector<std::pair<std::string_view, values::Fit>> misfits_;

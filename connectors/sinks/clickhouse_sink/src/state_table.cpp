@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 namespace sluice::clickhouse_sink {
 namespace {
 
@@ -42,10 +44,9 @@ std::optional<std::string> StateTable::read(const std::string& key) {
 }
 
 void StateTable::write(const std::string& key, const std::optional<std::string>& value) {
-  std::string row = R"({"id":)";
-  append_json_string(key, row);
-  append_json_string(value.value_or(""), row += R"(,"state":)");
-  on_state_table(settings_, [&] { server_.insert(settings_.checkpoint_table, row + '}', server_.new_token()); });
+  std::string row;
+  JsonWriter(row, JsonWriter::Text::kUnchecked).begin_object().key("id").string(key).key("state").string(value.value_or("")).end_object();
+  on_state_table(settings_, [&] { server_.insert(settings_.checkpoint_table, row, server_.new_token()); });
 }
 
 }  // namespace sluice::clickhouse_sink

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """Turns the decoder's typed JSON and column buffers into Arrow's arrays."""
-import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -13,6 +12,7 @@ from sluice.mirror.values import loader
 from sluice.table_schema import Type
 
 from .arrays import arrow_schema
+from .json_value import load_all
 from .values import storage_for
 
 _PARSED = {"boolean": pa.bool_(), "int32": pa.int32(), "date": pa.int32(), "float": pa.float64(), "double": pa.float64(),
@@ -74,5 +74,5 @@ class BulkReader:
     def read_any(self, lines: Sequence[bytes]) -> dict[int, pa.Array]:
         if columns := self.read(b"\n".join(lines), len(lines)):
             return columns
-        rows = json.loads(b"[%s]" % b",".join(lines))
+        rows = load_all(lines)
         return {field.field_id: _loaded([row.get(name) for row in rows], storage, wanted) for name, field, storage, wanted in self._columns}

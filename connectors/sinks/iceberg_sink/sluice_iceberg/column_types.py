@@ -7,6 +7,7 @@ there, or inside a struct.
 """
 import functools
 import itertools
+import json
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
@@ -43,7 +44,8 @@ _WIDER = {"long": ("double", "decimal(38, 0)"), "decimal(38, 0)": ("double",), "
 @functools.lru_cache(maxsize=256)
 def parse_type(name: str) -> types.IcebergType:
     if name.startswith("{"):
-        return types.NestedField.model_validate_json(f'{{"id": 1, "name": "column", "required": false, "type": {name}}}').field_type
+        field = {"id": 1, "name": "column", "required": False, "type": json.loads(name)}
+        return types.NestedField.model_validate_json(json.dumps(field)).field_type
     return types.NestedField(1, "column", name).field_type
 
 

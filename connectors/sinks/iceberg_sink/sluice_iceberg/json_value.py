@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Parses JSON without changing a number."""
+"""Parses and writes JSON without changing a number, which the json module cannot do."""
 import json
+from collections.abc import Iterable
 from typing import Any
 
 from sluice import RecordError
@@ -52,3 +53,19 @@ def to_text(value: Any) -> str:
     if isinstance(value, list):
         return "[" + ",".join(map(to_text, value)) + "]"
     return json.dumps(value, ensure_ascii=False)
+
+
+def encode_object(members: Iterable[tuple[str, bytes]]) -> bytes:
+    """An object whose values are JSON already."""
+    return b"{%s}" % b",".join(b"%s:%s" % (to_text(name).encode(), value) for name, value in members)
+
+
+def merge_objects(*objects: bytes) -> bytes:
+    """An object with the members of these compact objects, in their order."""
+    return b"{%s}" % b",".join(each[1:-1] for each in objects if each != b"{}")
+
+
+def load_all(values: Iterable[bytes]) -> list[Any]:
+    """Like json.loads for each value, but with one call of the parser."""
+    loaded: list[Any] = json.loads(b"[%s]" % b",".join(values))
+    return loaded

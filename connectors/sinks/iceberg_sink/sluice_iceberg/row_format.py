@@ -11,7 +11,7 @@ from sluice.mirror.plain import Misfit, OtherColumns, RowDecoder, original_colum
 
 from .bulk import BulkReader
 from .column_types import CHOSEN
-from .json_value import to_text
+from .json_value import encode_object, merge_objects, to_text
 from .message import Later, Message
 from .values import Column, known_part, misfit_error, stored_column
 
@@ -62,9 +62,8 @@ class RowFormat:
         return self._decode_fields(known_part(self.schema.as_struct(), message.fields))
 
     def _decode_fields(self, fields: dict[str, Any]) -> tuple[bytes, Sequence[Misfit]]:
-        members = (b"%s:%s" % (to_text(name).encode(), Column(self.fields[name]).encode(value))
-                   for name, value in fields.items() if name in self.fields)
-        [line], misfits = self._decoder.decode([b"{%s}" % b",".join(members)])
+        members = ((name, Column(self.fields[name]).encode(value)) for name, value in fields.items() if name in self.fields)
+        [line], misfits = self._decoder.decode([encode_object(members)])
         if not line:
             raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
         return line, misfits.get(0, ())
@@ -91,4 +90,4 @@ class RowFormat:
 def with_originals(line: bytes, message: Message, misfits: Sequence[Misfit]) -> bytes:
     """An original that the source has sent is closer to the truth."""
     originals = {name: misfit.original for misfit in misfits if message.fields.get(name := original_column(misfit.column)) is None}
-    return line[:-1] + b"," + to_text(originals).encode()[1:] if originals else line
+    return merge_objects(line, to_text(originals).encode()) if originals else line

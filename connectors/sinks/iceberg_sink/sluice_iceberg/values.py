@@ -2,7 +2,6 @@
 """Tells the SDK's decoder what each Iceberg type holds. Decoded dates and times are Iceberg's integers."""
 import dataclasses
 import functools
-import json
 from collections.abc import Iterable
 from typing import Any
 
@@ -13,7 +12,7 @@ from sluice.mirror.plain import RowDecoder
 from sluice.mirror.values import loader
 
 from .column_types import PRIMITIVES
-from .json_value import to_text
+from .json_value import load_all, to_text
 
 Row = dict[int, Any]  # by field id
 
@@ -98,7 +97,7 @@ class Column:
         if misfits or b"" in lines:
             raise misfit_error(self.field, values[min(misfits) if misfits else lines.index(b"")])
         load = loader(self._stored.storage)
-        return [load(row[""]) if row else None for row in json.loads(b"[%s]" % b",".join(lines))]
+        return [load(row[""]) if row else None for row in load_all(lines)]
 
     def encode(self, value: Any) -> bytes:
         """Returns JSON for the decoder, which limits the nesting more than a string column does."""

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "bson_record.hpp"
 #include "connectors/lib/mongodb/document_table.hpp"
@@ -51,8 +52,11 @@ Document copied_document(const mirror::RowOperation& operation) {
 
 std::string copied_row(const Document& document) {
   const std::string_view bytes(reinterpret_cast<const char*>(bson_get_data(document.get())), document.get()->len);
-  return fmt::format(R"({{"{}":{},"{}":"{}"}})", mongodb::kKeyColumn, cdc::json_quote(key_of_document(document)), mongodb::kBsonColumn,
-                     base64_encode(bytes));
+  std::string row;
+  JsonWriter json(row, JsonWriter::Text::kUnchecked);
+  json.begin_object().key(mongodb::kKeyColumn).string(key_of_document(document));
+  json.key(mongodb::kBsonColumn).string(base64_encode(bytes)).end_object();
+  return row;
 }
 
 }  // namespace sluice::mongodb_sink

@@ -8,6 +8,7 @@
 #include <cmath>
 #include <memory>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/times.hpp>
 
@@ -86,15 +87,14 @@ void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKin
 
 void append_members(const bson_iter_t& parent, const DatePaths& dates, TypeKind type, std::string& out) {
   const bool is_array = bson_iter_type(&parent) == BSON_TYPE_ARRAY;
-  out += is_array ? '[' : '{';
-  const std::size_t start = out.size();
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  is_array ? json.begin_array() : json.begin_object();
   bson_iter_t member;
   for (bson_iter_recurse(&parent, &member); bson_iter_next(&member);) {
-    if (out.size() > start) out += ',';
-    if (!is_array) out.append(cdc::json_quote(bson_iter_key(&member))).push_back(':');
-    append_bson_value(member, is_array ? dates : dates.below(bson_iter_key(&member)), type, out);
+    if (!is_array) json.key(bson_iter_key(&member));
+    append_bson_value(member, is_array ? dates : dates.below(bson_iter_key(&member)), type, json.next_value());
   }
-  out += is_array ? ']' : '}';
+  is_array ? json.end_array() : json.end_object();
 }
 
 void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKind type, std::string& out) {
@@ -120,7 +120,8 @@ void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKin
       return;
     case BSON_TYPE_DATE_TIME: {
       const std::string date = date_json(bson_iter_date_time(&value), type);
-      out += dates.is_date() ? date : R"({"$date":)" + date + '}';
+      JsonWriter json(out);
+      dates.is_date() ? json.raw(date) : json.begin_object().key("$date").raw(date).end_object();
       return;
     }
     default:
@@ -133,14 +134,14 @@ void append_native_value(const bson_iter_t& value, const values::Storage& storag
   const bson_type_t stored = bson_iter_type(&value);
   if (storage.kind == TypeKind::kList && stored == BSON_TYPE_ARRAY) {
     const values::Storage& element = storage.children.at(0);
-    out += '[';
+    JsonWriter json(out);
+    json.begin_array();
     bson_iter_t item;
     for (bson_iter_recurse(&value, &item); bson_iter_next(&item);) {
-      if (out.back() != '[') out += ',';
       const bool is_dimension = bson_iter_type(&item) == BSON_TYPE_ARRAY && element.kind != TypeKind::kJson;
-      append_native_value(item, is_dimension ? storage : element, out);
+      append_native_value(item, is_dimension ? storage : element, json.next_value());
     }
-    out += ']';
+    json.end_array();
   } else if (storage.kind == TypeKind::kJson && stored != BSON_TYPE_NULL) {
     std::string text;
     append_bson_value(value, {}, storage.kind, text);
@@ -185,25 +186,26 @@ bool RowReader::append_from_id(const Document& document, const bson_iter_t& fiel
 }
 
 std::string RowReader::json(const Document& document) {
-  std::string out = "{";
+  std::string out;
+  JsonWriter row(out, JsonWriter::Text::kUnchecked);
+  row.begin_object();
   bson_iter_t field;
   for (bson_iter_init(&field, document.get()); bson_iter_next(&field);) {
     const std::string_view name = bson_iter_key(&field);
     const auto found = columns_.find(name);
     const Column* const column = found == columns_.end() ? nullptr : &found->second;
     if (name == "_id" && column == nullptr) continue;
-    if (out.size() > 1) out += ',';
-    append_json_string(name, out);
-    out += ':';
+    std::string& value = row.key(name).next_value();
     if (name == "_id" && column->has_native_id) {
-      append_native_value(field, {.kind = column->kind}, out);
+      append_native_value(field, {.kind = column->kind}, value);
     } else if (column == nullptr || !column->storage) {
-      append_bson_value(field, dates_.below(name), column == nullptr ? TypeKind::kUnknown : column->kind, out);
-    } else if (!column->is_key || !append_from_id(document, field, *column->storage, out)) {
-      append_native_value(field, *column->storage, out);
+      append_bson_value(field, dates_.below(name), column == nullptr ? TypeKind::kUnknown : column->kind, value);
+    } else if (!column->is_key || !append_from_id(document, field, *column->storage, value)) {
+      append_native_value(field, *column->storage, value);
     }
   }
-  return out + '}';
+  row.end_object();
+  return out;
 }
 
 std::string id_text(const Document& document) {

@@ -2,6 +2,7 @@
 #include "array_json.hpp"
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/widening.hpp>
@@ -30,14 +31,18 @@ std::optional<std::string> array_to_json(std::string_view text, TypeKind kind, c
   using Token = values::ArrayScanner::Token;
   values::ArrayScanner scanner(text, delimiter);
   std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
   std::string buffer;
-  for (Token last = Token::kOpen, token = scanner.next(); token != Token::kEnd; last = token, token = scanner.next()) {
+  for (Token token = scanner.next(); token != Token::kEnd; token = scanner.next()) {
     if (token == Token::kInvalid || scanner.has_bounds()) return std::nullopt;
-    if (last != Token::kOpen && token != Token::kClose) out += ',';
     if (token == Token::kItem) {
-      append_element(std::string(scanner.item(buffer)), kind, out);
+      append_element(std::string(scanner.item(buffer)), kind, json.next_value());
+    } else if (token == Token::kOpen) {
+      json.begin_array();
+    } else if (token == Token::kClose) {
+      json.end_array();
     } else {
-      out += token == Token::kOpen ? "[" : token == Token::kClose ? "]" : "null";
+      json.null();
     }
   }
   return out;

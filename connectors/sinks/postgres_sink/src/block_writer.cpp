@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <sluice/blocks/typed.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::postgres {
 
@@ -102,18 +103,22 @@ void BlockWriter::plan(const blocks::Block& block) {
 void BlockWriter::write_converted(const RowChange& first, const blocks::Template& shape) {
   // The row has the same depth as in its record.
   const bool is_nested = !shape.payload.front().text.empty();
-  json_ = is_nested ? "[" : "";
+  json_.clear();
+  JsonWriter json(json_, JsonWriter::Text::kUnchecked);
+  if (is_nested) json.begin_array();
+  json.begin_object();
   for (std::size_t i = 0; i < cells_.size(); ++i) {
-    append_json_string(shape.columns[i], json_ += i == 0 ? '{' : ',');
-    json_ += ':';
+    json.key(shape.columns[i]);
     print_if_typed(i);
     if (cells_[i].kind == blocks::CellKind::kQuoted) {
-      append_json_string(cells_[i].text, json_);
+      json.string(cells_[i].text);
     } else {
-      json_ += cells_[i].kind == blocks::CellKind::kNull ? "null" : cells_[i].text;
+      json.raw(cells_[i].kind == blocks::CellKind::kNull ? "null" : cells_[i].text);
     }
   }
-  const JsonValue root = document_.parse(json_ += is_nested ? "}]" : "}");
+  json.end_object();
+  if (is_nested) json.end_array();
+  const JsonValue root = document_.parse(json_);
   change_ = first;
   std::size_t count = 0;
   const auto second = ++root.begin();

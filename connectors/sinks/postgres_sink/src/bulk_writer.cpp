@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/postgres/stored_text.hpp"
 
@@ -124,21 +125,24 @@ void BulkWriter::create_missing_indexes(const std::function<void()>& before_ddl)
 // An index with a folded column is recognized by its name, which survives renames of the table and its columns.
 void BulkWriter::create_missing_index(const sql::Lookup& columns, const std::function<void()>& before_ddl) {
   std::string expressions;
-  std::string plain_names;
+  std::vector<std::string> plain_names;
   bool folds = false;
   cdc::Fingerprint identity;
   const std::vector<mirror::TrackedColumn>& tracked = operation_.tables.at(0)->columns;
   for (const sql::LookupColumn& lookup : columns) {
     const Column& found = column_at(0, lookup.name);
     append_item(expressions, lookup.folded ? fold(found.quoted) : found.quoted);
-    append_item(plain_names, cdc::json_quote(found.name));
+    plain_names.push_back(found.name);
     folds = folds || lookup.folded;
     const auto source = std::ranges::find(tracked, lookup.name, &mirror::TrackedColumn::target_name);
     identity.add(source == tracked.end() ? lookup.name : std::to_string(source->number)).add(lookup.folded ? 1 : 0);
   }
   TargetTable& target = table_at(0);
   if (expressions.empty() || !target.note_lookup(expressions)) return;
-  const Rows lacking = sql_.query(kLacksIndex, {target.sql_name(), fmt::format("[{}]", folds ? "" : plain_names)});
+  if (folds) plain_names.clear();
+  std::string names_json;
+  JsonWriter(names_json, JsonWriter::Text::kUnchecked).strings(plain_names);
+  const Rows lacking = sql_.query(kLacksIndex, {target.sql_name(), names_json});
   if (lacking.empty()) return;
   const std::string name = fmt::format("sluice_index_{:x}", identity.add(lacking.text(0, 0)).value());
   if (!sql_.query("SELECT FROM pg_class WHERE relname = $1", {name}).empty()) return;

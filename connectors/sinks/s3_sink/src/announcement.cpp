@@ -5,32 +5,25 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/mirror/store.hpp>
 
 namespace sluice::s3 {
 namespace {
 
-void append_upload(const Upload& upload, std::string& out) {
-  out += R"("key":)";
-  append_json_string(upload.key, out);
-  out += R"(,"upload_id":)";
-  append_json_string(upload.id, out);
+void append_upload(const Upload& upload, JsonWriter& json) {
+  json.key("key").string(upload.key).key("upload_id").string(upload.id);
 }
 
 Upload upload_of(JsonValue value) {
   return {std::string(value["key"].text()), std::string(value["upload_id"].text())};
 }
 
-void append_comparisons(std::string_view name, const std::vector<Comparison>& all, std::string& out) {
-  out += fmt::format(R"("{}":[)", name);
-  for (const Comparison& each : all) {
-    out += out.back() == '[' ? R"({"stem":)" : R"(,{"stem":)";
-    append_json_string(each.stem, out);
-    out += R"(,"key":)";
-    append_json_string(each.key, out);
-    out += fmt::format(R"(,"position":{}}})", each.position);
-  }
-  out += "],";
+void append_comparisons(const std::vector<Comparison>& all, JsonWriter& json) {
+  json.begin_array();
+  for (const Comparison& each : all)
+    json.begin_object().key("stem").string(each.stem).key("key").string(each.key).key("position").number(each.position).end_object();
+  json.end_array();
 }
 
 bool read_comparisons(JsonValue list, std::vector<Comparison>& all) {
@@ -76,32 +69,28 @@ OffsetList OffsetList::from_bytes(std::string bytes) {
 std::string Announcement::encode() const {
   const bool single = !is_named && objects.size() == 1 && !objects.front().upload.id.empty();
   const int list_version = is_named ? 3 : 2;
-  std::string out = fmt::format(R"({{"version":{},"from":{},"next":{},)", single ? 1 : list_version, from, next);
-  for (const auto& [name, text] : {std::pair{"columns", &columns}, std::pair{"origin", &origin}}) {
-    if (text->empty()) continue;
-    out += fmt::format(R"("{}":)", name);
-    append_json_string(*text, out);
-    out += ',';
-  }
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("version").number(single ? 1 : list_version).key("from").number(from).key("next").number(next);
+  if (!columns.empty()) json.key("columns").string(columns);
+  if (!origin.empty()) json.key("origin").string(origin);
   if (single) {
-    append_upload(objects.front().upload, out);
-    return out + "}\n";
+    append_upload(objects.front().upload, json);
+    json.end_object();
+    return out + '\n';
   }
   if (is_named) {
-    append_comparisons("compared_from", compared_from, out);
-    append_comparisons("compared_next", compared_next, out);
+    append_comparisons(compared_from, json.key("compared_from"));
+    append_comparisons(compared_next, json.key("compared_next"));
   }
-  out += R"("objects":[)";
+  json.key("objects").begin_array();
   for (const AnnouncedObject& object : objects) {
-    out += out.back() == '[' ? "{" : ",{";
-    append_upload(object.upload, out);
-    if (is_named) {
-      out += fmt::format(R"(,"size":{},"stem":)", object.size);
-      append_json_string(object.stem, out);
-    }
-    out += fmt::format(R"(,"offsets":"{}"}})", base64_encode(object.offsets.bytes()));
+    append_upload(object.upload, json.begin_object());
+    if (is_named) json.key("size").number(object.size).key("stem").string(object.stem);
+    json.key("offsets").string(base64_encode(object.offsets.bytes())).end_object();
   }
-  return out + "]}\n";
+  json.end_array().end_object();
+  return out + '\n';
 }
 
 std::optional<Announcement> Announcement::decode(std::string_view json) {

@@ -8,6 +8,7 @@
 #include <map>
 #include <stdexcept>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 #include <sluice/values/numbers.hpp>
@@ -103,32 +104,27 @@ bool connect_schema_fits(JsonValue from, JsonValue to) {
                              [&](const char* part) { return connect_schema_fits(from[part], to[part]); });
 }
 
-void append_projected(JsonValue value, JsonValue to, std::string& out) {
-  if (value.kind() <= JsonKind::kNull) return to["default"].append_json(out);
-  if (value.kind() < JsonKind::kArray) return value.append_json(out);
+void append_projected(JsonValue value, JsonValue to, JsonWriter& json) {
+  if (value.kind() < JsonKind::kArray) {
+    json.value(value.kind() <= JsonKind::kNull ? to["default"] : value);
+    return;
+  }
   const bool is_object = value.kind() == JsonKind::kObject;
   const bool is_struct = to["type"].text() == "struct";
-  const std::size_t first = (out += is_object ? '{' : '[').size();
+  is_object ? json.begin_object() : json.begin_array();
   for (const JsonValue part : is_struct ? to["fields"] : value) {
-    if (out.size() > first) out += ',';
-    if (is_object) {
-      append_json_string(is_struct ? part["field"].text() : part.key(), out);
-      out += ':';
-    }
+    if (is_object) json.key(is_struct ? part["field"].text() : part.key());
     if (is_struct) {
-      append_projected(value[part["field"].text()], part, out);
+      append_projected(value[part["field"].text()], part, json);
     } else if (is_object || !to["keys"].exists()) {
-      append_projected(part, to[is_object ? "values" : "items"], out);
+      append_projected(part, to[is_object ? "values" : "items"], json);
     } else {
-      const std::size_t key = (out += '[').size();
-      for (const JsonValue half : part) {
-        const bool is_key = out.size() == key;
-        append_projected(half, to[is_key ? "keys" : "values"], is_key ? out : out += ',');
-      }
-      out += ']';
+      json.begin_array();
+      for (int at = 0; const JsonValue half : part) append_projected(half, to[at++ == 0 ? "keys" : "values"], json);
+      json.end_array();
     }
   }
-  out += is_object ? '}' : ']';
+  is_object ? json.end_object() : json.end_array();
 }
 
 }  // namespace
@@ -154,7 +150,8 @@ bool ConnectSchema::fits(const ConnectSchema& target) const {
 
 std::string ConnectSchema::project(JsonValue value) const {
   std::string out;
-  append_projected(value, root_, out);
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  append_projected(value, root_, json);
   return out;
 }
 

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "file_check.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <set>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/values/numbers.hpp>
 
 #include "announcement.hpp"
@@ -59,13 +58,16 @@ std::string check_files(const SinkSettings& settings, ObjectStore& store, std::s
         records += offsets_of_file(key);
     }
   }
+  std::string result;
+  JsonWriter json(result, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   if (!missing.empty()) {
-    std::string result = R"({"missing":)";
-    append_json_string(*missing.begin(), result);
-    return result + '}';
+    json.key("missing").string(*missing.begin());
+  } else if (claims <= directories.size()) {  // if tables share a topic, the last upload does not name all their directories
+    json.key("records_max").number(records);
   }
-  // If tables share a topic, the last upload does not name all their directories.
-  return claims > directories.size() ? "{}" : fmt::format(R"({{"records_max":{}}})", records);
+  json.end_object();
+  return result;
 }
 
 }  // namespace sluice::s3

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <vector>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/retry_call.hpp>
 
 namespace sluice::s3 {
@@ -82,7 +83,9 @@ std::string check_export(const SinkSettings& settings, Context& context) {
   ObjectUpload upload(settings, context);
   const bool exists = settings.existing_files != ExistingFiles::kReplace && upload.exists();
   if (!exists) upload.begin();
-  return fmt::format(R"({{"exists":{}}})", exists);
+  std::string result;
+  JsonWriter(result).begin_object().key("exists").boolean(exists).end_object();
+  return result;
 }
 
 std::string finish_export(const SinkSettings& settings, Context& context, std::string_view arguments) {

@@ -9,6 +9,7 @@
 #include <array>
 #include <iterator>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "key_template.hpp"
@@ -31,18 +32,12 @@ constexpr std::size_t kKnownDatasetsMax = 10'000;
 
 // Such as {"price":["double","integer"]}.
 std::string encode_name_sets(const SharedTypes::NameSets& types) {
-  std::string out = "{";
-  for (const auto& [path, names] : types) {
-    if (out.size() > 1) out += ',';
-    append_json_string(path, out);
-    out += ":[";
-    for (const std::string& name : names) {
-      if (out.back() != '[') out += ',';
-      append_json_string(name, out);
-    }
-    out += ']';
-  }
-  return out + "}\n";
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (const auto& [path, names] : types) json.key(path).strings(names);
+  json.end_object();
+  return out + '\n';
 }
 
 SharedTypes::NameSets decode_name_sets(std::string_view json, const std::string& key) {

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include <sluice/json_writer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "columns_file.hpp"
@@ -39,9 +40,9 @@ bool is_number_or_time(TypeKind kind) {
 }
 
 std::string json_array_line(const std::vector<std::string>& texts) {
-  std::string line = "[";
-  for (const std::string& text : texts) append_json_string(text, line.size() > 1 ? line += ',' : line);
-  return line + "]\n";
+  std::string line;
+  JsonWriter(line, JsonWriter::Text::kUnchecked).strings(texts);
+  return line + '\n';
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/sql/text.hpp"
@@ -45,10 +46,16 @@ std::string count_tables(Target& target, const std::string& step, JsonValue tabl
                                              .table = table["name"].text()});
     const bool exists = target.inspect(name).has_value();
     if (exists && step == "truncate") target.run("DELETE FROM " + quote(name));
-    add(list, fmt::format(R"({{"name":{},"rows":{}}})", cdc::json_quote(name),
-                          exists ? std::to_string(count_rows(target, name, step == "count")) : "null"));
+    std::string item;
+    JsonWriter json(item, JsonWriter::Text::kUnchecked);
+    json.begin_object().key("name").string(name).key("rows");
+    (exists ? json.number(count_rows(target, name, step == "count")) : json.null()).end_object();
+    add(list, item);
   }
-  return fmt::format(R"({{"tables":[{}]}})", list);
+  // The array has a space after each comma, which JsonWriter does not write.
+  std::string response;
+  JsonWriter(response).begin_object().key("tables").raw(fmt::format("[{}]", list)).end_object();
+  return response;
 }
 
 }  // namespace
@@ -310,7 +317,12 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
   std::error_code error;
   const std::filesystem::path path = std::filesystem::weakly_canonical(settings.path, error);
   if (step == "restore" || step == "validate") return R"({"problems":[]})";
-  if (step == "identify") return fmt::format(R"({{"database":{}}})", cdc::json_quote(path.string()));
+  std::string result;
+  JsonWriter json(result, JsonWriter::Text::kUnchecked);
+  if (step == "identify") {
+    json.begin_object().key("database").string(path.string()).end_object();
+    return result;
+  }
   if (!error && !std::filesystem::is_directory(path.parent_path(), error))
     throw ConnectorError(kError, fmt::format("the directory {} does not exist", path.parent_path().string()), {.hint = "Create it."});
   const bool stays_missing = step != "begin" && !std::filesystem::exists(settings.path, error) && !error;
@@ -322,7 +334,8 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
   const bool has_state = target.inspect("sluice_state").has_value();
   if (step == "offset") {
     const std::string query = "SELECT sum(value) FROM sluice_state WHERE instr(key, ?) = 1";
-    return fmt::format(R"({{"offset":{}}})", has_state ? select_integer(target, query, {connector + ":offset:"}) : 0);
+    json.begin_object().key("offset").number(has_state ? select_integer(target, query, {connector + ":offset:"}) : 0).end_object();
+    return result;
   }
   if (step != "supersede") compare::reject_request("there is no step " + step);
   if (const std::string prefix(request["prefix"].text()); has_state && !prefix.empty() && connector.starts_with(prefix))
