@@ -5,7 +5,7 @@ from datetime import timedelta
 import sluice
 
 
-class FeedSource(sluice.PagedSource[sluice.HttpApiSettings]):
+class FeedSource(sluice.PagedSource[sluice.PagedApiSettings]):
     """Reads items and their comments."""
 
     newest_first = True

@@ -55,7 +55,7 @@ class Wheel(InstallationTest):
         port = reserve_port()
         self.shell(f"""{PROGRAM} new source shop --lang python; venv/bin/pytest shop; {PROGRAM} plugin install shop --plugin-path prod/plugins
                        {PROGRAM} init items --source shop --sink stdout --dir prod --plugin-path prod/plugins
-                       sed -i 's/:8000/:{port}/; /^url = /a token = "example-token"' prod/items.toml""")
+                       sed -i 's/:8091/:{port}/; /^url = /a token = "example-token"' prod/items.toml""")
         api = self.system.start(f"exec /home/user/venv/bin/python /home/user/shop/example/shop_api.py {port}", "nobody")
         self.addCleanup(api.wait)
         self.addCleanup(api.kill)

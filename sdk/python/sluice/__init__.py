@@ -12,20 +12,21 @@ from .exact_json import from_json, to_json
 from .json_response import read_json, require_array, urlopen
 from .links import next_link, page_url, resolve_link
 from .numbered import fetch_numbered
-from .pages import ChildRequest, Page, PageRequest, PageTokenExpired
+from .pages import ChildRequest, Page, PageRequest, PageTokenExpired, PageTooLarge, PagingSettings
 from .paging import PagedSource
 from .queues import QueueSource
+from .record_shape import Bytes, Changes, Objects, Rows
 from .records import Assignment, Batch, Format, Partition, Record, SinkRecord
 from .retries import RetryPolicy, check_connectivity, retry
 from .settings import Secret, Settings, Size, setting
 from .results import SourceWriter, WriteResult
 
 if typing.TYPE_CHECKING:
-    from .http_api import HttpApi, HttpApiSettings, HttpResponse
+    from .http_api import HttpApi, HttpApiSettings, HttpResponse, PagedApiSettings
 else:
     def __getattr__(name: str) -> object:
         """Loads the HTTP client on first use, so that other plugins start faster."""
-        if name not in ("HttpApi", "HttpApiSettings", "HttpResponse"):
+        if name not in ("HttpApi", "HttpApiSettings", "HttpResponse", "PagedApiSettings"):
             raise AttributeError(f"module 'sluice' has no attribute {name!r}")
         from . import http_api
 
@@ -41,4 +42,5 @@ __all__ = [
     "setting", "to_json",
     "ChildRequest", "PageRequest", "PageTokenExpired", "QueueSource", "fetch_numbered", "next_link", "page_url", "resolve_link",
     "BlockBatch", "BlockResult", "BlockRows",
+    "Bytes", "Changes", "Objects", "Rows", "PageTooLarge", "PagedApiSettings", "PagingSettings",
 ]

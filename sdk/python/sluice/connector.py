@@ -94,7 +94,10 @@ class Connector(abc.ABC, Generic[S]):
 
 
 class Source(Connector[S]):
-    """A source with any kind of position. Most sources derive from PagedSource instead."""
+    """A source with any kind of position. Most sources derive from PagedSource instead.
+
+    The class attribute `records` says what the records are: Rows, Objects, Changes or Bytes.
+    """
 
     max_batches_in_flight: ClassVar[int] = 1
     state_version: ClassVar[int] = 1

@@ -13,12 +13,13 @@ from .errors import AmbiguousError, ConnectorError, RecordError, SluiceError, Tr
 from .exact_json import JsonValueError, to_json
 from .http_errors import is_record_status, is_transient_status, status_error
 from .http_login import HttpLogin, with_retry_after
-from .http_settings import HttpApiSettings, origin_of
+from .http_settings import HttpApiSettings, PagedApiSettings, origin_of
 from .http_transport import HttpResponse, Transport
 from .json_response import parse_json_response
+from .pages import PageTooLarge
 from .records import unencodable
 
-__all__ = ["HttpApi", "HttpApiSettings", "HttpResponse"]
+__all__ = ["HttpApi", "HttpApiSettings", "HttpResponse", "PagedApiSettings"]
 
 Query = Mapping[str, object] | None
 
@@ -156,6 +157,6 @@ class HttpApi:
         if response.status // 100 != 2:
             raise status_error(response.status, response.body, response.retry_after)
         if response.body_cut:
-            raise ConnectorError("http.invalid_response", f"the response is longer than {len(response.body)} bytes",
-                                 hint="request smaller pages, or raise max_response_size")
+            raise PageTooLarge("http.invalid_response", f"the response is longer than {len(response.body)} bytes",
+                               hint="request smaller pages, or raise max_response_size")
         return parse_json_response(response.body, response.headers, response.url)

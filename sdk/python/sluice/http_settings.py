@@ -7,6 +7,7 @@ from pathlib import Path
 
 from .errors import ConfigError
 from .json_response import RESPONSE_BYTES_MAX
+from .pages import PagingSettings
 from .retries import RetryPolicy
 from .settings import Secret, Settings, Size, setting
 
@@ -117,3 +118,7 @@ class HttpApiSettings(Settings):
             raise ConfigError(f"/{logins[0]}", f"set either {logins[0]} or {logins[1]}")
         if logins and "authorization" in map(str.lower, self.headers):
             raise ConfigError("/headers", f"set either an Authorization header or {logins[0]}")
+
+
+class PagedApiSettings(PagingSettings, HttpApiSettings):
+    """The settings of a PagedSource that uses HttpApi."""

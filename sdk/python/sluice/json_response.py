@@ -7,6 +7,7 @@ from ._lenient_json import lenient_json
 from .errors import ConnectorError
 from .exact_json import from_json_with_nan
 from .http_errors import not_json_error
+from .pages import PageTooLarge
 
 RESPONSE_BYTES_MAX = 16 << 20
 
@@ -66,7 +67,7 @@ def read_json(response: Any) -> Any:
     """Reads a response of `urlopen`, and returns what `HttpApi.get_json` would. Raises ConnectorError unless it is a JSON object or array."""
     body = response.read(RESPONSE_BYTES_MAX + 1)
     if len(body) > RESPONSE_BYTES_MAX:
-        raise ConnectorError("http.invalid_response", f"the response is longer than {RESPONSE_BYTES_MAX} bytes", hint="request smaller pages")
+        raise PageTooLarge("http.invalid_response", f"the response is longer than {RESPONSE_BYTES_MAX} bytes", hint="request smaller pages")
     return parse_json_response(body, response.headers, response.url)
 
 

@@ -1,11 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The requests and the response of a PagedSource."""
+"""The settings, the requests and the response of a PagedSource."""
 from collections.abc import Iterable
 from dataclasses import dataclass
+from datetime import timedelta
 from typing import Any
 
 from .errors import ConnectorError
 from .records import Record
+from .settings import Settings, setting
+
+
+class PagingSettings(Settings):
+    """The settings of every PagedSource. PagedApiSettings adds those of HttpApi."""
+
+    page_size: int = setting("Maximum items per request. Pages shrink while their responses are too large.", default=500, min=2, max=10_000)
+    poll_interval: timedelta = setting("Wait after a request that found nothing new.", default=timedelta(seconds=5), min=timedelta(milliseconds=10),
+                                       max=timedelta(hours=24))
 
 
 @dataclass(frozen=True)
@@ -14,7 +24,7 @@ class PageRequest:
 
     after: Any = None  # the argument of `fetch`; with `newest_first` it is the watermark, and sending it is optional
     page_token: Any = None  # the previous page's `next_token`, or None
-    limit: int = 500  # the setting `page_size`, if there is one
+    limit: int = 500  # the setting `page_size`, if there is one, or less after a PageTooLarge
     before: Any = None  # only with `newest_first`: return the items older than this cursor; a back end with tokens may ignore it
 
 
@@ -40,6 +50,13 @@ class Page:
     cursor: Any = None
     caught_up: bool = False  # wait for the poll interval before the next request; with `newest_first` or children, this is the last page
     next_token: Any = None
+
+
+class PageTooLarge(ConnectorError):
+    """`fetch` or `fetch_children` raises it, as HttpApi does, when a response exceeds a limit.
+
+    The source asks for half as many items, and returns to its page size later. It reports the error if the page cannot shrink.
+    """
 
 
 class PageTokenExpired(ConnectorError):

@@ -17,8 +17,9 @@ from ._paging.lookback import Lookback, Tracked
 from ._paging.newest_first import NewestFirst
 from ._paging.oldest_first import OldestFirst
 from ._paging.probe import Probe
-from ._paging.reader import Level, Reader
+from ._paging.reader import Level, Reader, Starter
 from ._paging.replay import Replay
+from ._paging.sizer import PageSizer
 from ._paging.watermark import Feed
 from .connector import S, Source
 from .cursors import Mark
@@ -44,7 +45,7 @@ class PagedSource(Source[S]):
     newest_first = False  # True: the back end lists the newest item first, and each pass reads from the top down to the stored watermark
     # How long after the cursor has passed it an item may still appear. None: one minute with `newest_first`, and otherwise no look-back.
     cursor_lookback: timedelta | None = None
-    page_request = PageRequest()  # during `fetch`: the page token, and with `newest_first` the cursor `before`
+    page_request = PageRequest()  # during `fetch`: the page size, the page token, and with `newest_first` the cursor `before`
 
     @property
     def poll_interval(self) -> timedelta:
@@ -92,19 +93,25 @@ class PagedSource(Source[S]):
             self.__probe.run(self.__new_reader().request_page)
 
     def __new_reader(self) -> Reader:
-        size, state = getattr(self.settings, "page_size", None), self.__state
+        size = getattr(self.settings, "page_size", None)
         limit = size if isinstance(size, int) and size > 0 else PageRequest.limit
-        replay, fetch_once = Replay(), self.__probe.wrap(self.__fetch)
-        fetch = replay.wrap(fetch_once)
-        if self.newest_first:
-            items = Level(NewestFirst(self.context, limit, fetch), Feed.from_state(state))
-        else:
-            items = Level(OldestFirst(self.context, limit, fetch, lambda: self.unique_cursors), Mark.from_state(state))
+        replay, item_sizer, child_sizer = Replay(), PageSizer(limit), PageSizer(limit)
+        fetch_once = item_sizer.guard(self.__probe.wrap(self.__fetch), self.newest_first)
+        fetch, fetch_children = replay.wrap(fetch_once), replay.wrap(child_sizer.guard(self.__probe.wrap(self.fetch_children)))
         lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
-        if lookback > timedelta(0):
-            items = Level(Lookback(items.listing, fetch_once, lookback), Tracked.from_state(items.position, state))
-        children = Level(Children(self.context, limit, replay.wrap(self.__probe.wrap(self.fetch_children)), fetch), Pending.from_state(state))
-        return Reader(self.context, lambda: self.poll_interval, items, children, replay, self.__probe)
+
+        def start_items(state: Any) -> Level:
+            if self.newest_first:
+                items = Level(NewestFirst(self.context, item_sizer.size, fetch), Feed.from_state(state))
+            else:
+                items = Level(OldestFirst(self.context, item_sizer.size, fetch, lambda: self.unique_cursors), Mark.from_state(state))
+            return Level(Lookback(items.listing, fetch_once, lookback), Tracked.from_state(items.position, state)) if lookback > timedelta(0) else items
+
+        def start_children(state: Any) -> Level:
+            return Level(Children(self.context, child_sizer.size, fetch_children, fetch), Pending.from_state(state))
+
+        return Reader(self.context, lambda: self.poll_interval, Starter(item_sizer, start_items), Starter(child_sizer, start_children), self.__state,
+                      replay, self.__probe)
 
     def __fetch(self, request: PageRequest) -> Page | Iterable[Record]:
         if isinstance(self.page_request, PageRequest):  # a subclass may use the name for something else

@@ -57,7 +57,7 @@ class Record:
     If a part cannot be encoded, as with NaN, `error` says why, and the record becomes a dead letter that shows the part as text.
     """
 
-    __slots__ = ("children", "cursor", "error", "event_time_us", "format", "headers", "key", "payload", "skip", "topic")
+    __slots__ = ("_origin", "children", "cursor", "error", "event_time_us", "format", "headers", "key", "payload", "skip", "topic")
 
     def __init__(self, value: object, *, key: object = None, cursor: Any = None, headers: Sequence[tuple[str, bytes | str]] = (),
                  event_time_us: int = 0, topic: str = "", format: Format | None = None, children: Mapping[str, Any] | None = None,
@@ -65,9 +65,11 @@ class Record:
         self.payload: bytes | None
         self.error = RecordError("record.rejected", str(problem)) if problem else None
         self.skip = skip
+        self._origin: tuple[bytes, dict[str, Any]] | None = None  # the payload and its fields, until the record is emitted
         try:
-            if type(value) is dict:
+            if isinstance(value, dict):
                 self.payload, natural = to_json(value), _JSON
+                self._origin = self.payload, dict(value)  # the caller may go on to change its own
             elif value is None or isinstance(value, bytes):
                 self.payload, natural = value, _RAW
             elif isinstance(value, str):
@@ -88,6 +90,10 @@ class Record:
         self.children = children
         self.event_time_us = self._checked_time(event_time_us) if event_time_us else 0
         self.topic = topic
+
+    def _fields(self) -> dict[str, Any] | None:
+        """Returns the top-level fields of the payload if they are known without parsing it."""
+        return self._origin[1] if self._origin and self._origin[0] is self.payload else None
 
     def _reject(self, part: str, value: object, cause: Exception) -> bytes:
         """Keeps the first error, and returns what the dead letter holds instead of `value`."""

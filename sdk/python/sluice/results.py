@@ -2,6 +2,7 @@
 """Where a source puts its records, and where a sink reports what it did with a batch."""
 from .errors import FatalError, SluiceError
 from .exact_json import to_json
+from .record_shape import RecordShape
 from .records import Assignment, Batch, Record
 
 # One poll becomes one log entry of at most 64 MiB. The overhead covers a record's fixed fields and padding there.
@@ -18,7 +19,8 @@ class SourceWriter:
     """Collects one poll. `wait_until` is the time, on time.monotonic(), by which the poll should return."""
 
     def __init__(self, batch_id: int, *, max_records: int, max_bytes: int, wait_until: float, record_bytes_max: int = 8 << 20,
-                 state_bytes_max: int = 1 << 20) -> None:
+                 state_bytes_max: int = 1 << 20, shape: RecordShape | None = None) -> None:
+        self._shape = shape
         self.batch_id, self.max_records, self.wait_until = batch_id, max_records, wait_until
         self.records: list[Record] = []
         self.state: bytes | None = None
@@ -31,6 +33,7 @@ class SourceWriter:
         """Returns False if the poll is full. Then end the poll, and emit the record in the next one."""
         if record.skip:
             raise FatalError("plugin.contract", "only a PagedSource can skip a record", hint="do not emit the record, or drop it with a transform")
+        given, record = record, record if self._shape is None else self._shape.complete(record)
         size = len(record.payload or b"") + len(record.key or b"")
         if record.headers:
             size += sum(_HEADER_OVERHEAD + len(name.encode()) + len(value) for name, value in record.headers)
@@ -48,6 +51,7 @@ class SourceWriter:
             if self._dead_letter_bytes >= _DEAD_LETTER_BYTES_MAX:
                 self._free_records = 0
         self.records.append(record)
+        given._origin = None
         return True
 
     def set_state(self, state: object) -> None:

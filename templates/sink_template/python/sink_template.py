@@ -19,7 +19,7 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
     replay_idempotent = True
     # Tells `sluice init` that the sink needs JSON payloads, and what to write into a new job.
     job_declaration = """
-        start.plugin_config.url = "http://127.0.0.1:8000"
+        start.plugin_config.url = "http://127.0.0.1:8091"
         accepts.objects.wants = ["columns"]
         accepts.changes.wants = ["no_tombstones"]
         # Lets `sluice copy orders.csv sink_template://HOST:PORT --append` reach the sink.

@@ -12,7 +12,7 @@ from sluice.testing import SourceDriver
 from tests.support.command_line import SOURCE, main
 
 SOURCE_HEAD = """
-class Recipe(sluice.PagedSource[sluice.HttpApiSettings]):
+class Recipe(sluice.PagedSource[sluice.PagedApiSettings]):
     def connect(self):
         self.api = sluice.HttpApi(self.settings, self.context)
 """

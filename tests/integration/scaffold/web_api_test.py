@@ -51,7 +51,7 @@ class WithApis(unittest.TestCase):
         for implementation in ("cpp", "python", "http"):
             for case in cases:
                 key = f"{implementation}_{case}"
-                self.apis[key], self.cases[key] = self.enterContext(MockApi()), case
+                self.apis[key], self.cases[key] = self.enterContext(MockApi(paging="since")), case
                 prepare(self.apis[key], case)
                 files[key] = (f'key = "{key}"\ntype = "{self.kind}"\nplugin = "{PLUGINS[implementation, self.kind]}"\n'
                               f'streams = [{{ stream = "s", topic = "{key}" }}]\nplugin_config = {toml(self.settings(self.apis[key].url)[implementation])}\n')
@@ -146,7 +146,7 @@ class Sources(WithApis):
 
             def feed_and_count(pages=pages):
                 for key, api in self.apis.items():
-                    read = int(api.history[-1][0].query.get("after", 0)) if api.history else 0
+                    read = max((item["id"] for _, response in api.history for item in response.body["items"]), default=0)
                     self.add_items(key, read + 100 - len(api.items))
                 return all(len(api.history) >= pages[key] for key, api in self.apis.items())
             wait_for(feed_and_count, "20 pages")

@@ -46,7 +46,7 @@ class PythonScaffold(unittest.TestCase):
             self.assertNotRegex(file.name + (file.read_text() if file.is_file() else ""), r"(?i)(source|sink)_?template|sluice\.toml|connectors\.d|\[plugin_config", file)
         *steps, api, daemon = created["commands"]
         outputs = [self.run_command("sh", "-c", step) for step in steps]
-        self.assertRegex(outputs[-1], r"= 1\d passed in")
+        self.assertRegex(outputs[-1], r"= (19|20) passed in")
         self.assertIn("0 error(s), 0 warning(s)", self.run_command(self.sluice, "check", f"{name}/example/demo.toml"))
         return self.start(api, "api.log"), self.start(daemon, "daemon.log")
 

@@ -59,7 +59,7 @@ std::string stand_in_command(const NewConnector& wanted, const fs::path& folder,
                        quoted((folder / "example" / (wanted.name + "_api.py")).string()));
   }
   return fmt::format("env PYTHONPATH={} python3 -m sluice.mock_api --port 8091{} &",
-                     quoted((prefix / "share" / "sluice" / "python").string()), wanted.kind == "source" ? " --items 3" : "");
+                     quoted((prefix / "share" / "sluice" / "python").string()), wanted.kind == "source" ? " --paging since --items 3" : "");
 }
 
 std::string file_to_edit(const NewConnector& wanted) {

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Loads a plugin file and describes its connectors."""
+import contextlib
 import importlib.util
 import inspect
 import json
@@ -16,6 +17,7 @@ from ..codes import Code, CodeKind
 from ..connector import Connector, Sink, Source
 from ..paging import PagedSource
 from ..queues import QueueSource
+from ..record_shape import RecordShape, declared_shape
 from .imports import PluginFinder
 
 ConnectorClass = type[Connector[Any]]
@@ -37,6 +39,8 @@ def kind_of(connector: ConnectorClass) -> str:
 def _job_declaration(connector: ConnectorClass) -> str:
     """A QueueSource acknowledges even if it replaces the inherited declaration, unless its broker cannot repeat a message."""
     text = connector.job_declaration
+    if shape := declared_shape(connector):
+        text = f'produces = "{shape.kind}"\n{text}'
     if issubclass(connector, QueueSource) and not connector.drains and not re.search(r"^\s*acknowledges\s*=", text, re.MULTILINE):
         return f"acknowledges = true\n{text}"
     return text
@@ -49,6 +53,19 @@ def _refuse_unreachable_methods(connector: ConnectorClass) -> None:
         raise BadPlugin(f"{name}.flush would never run, because it needs arguments; declare it as flush(self)")
     if issubclass(connector, PagedSource) and inspect.isfunction(getattr(connector, "acknowledge", None)) and not calls_itself(connector, "acknowledge"):
         raise BadPlugin(f"{name}.acknowledge would never run, because a PagedSource stores a cursor instead; derive from sluice.QueueSource, or delete the method")
+
+
+def _refuse_misplaced_records(connector: ConnectorClass) -> None:
+    name, declared = connector.__name__, inspect.getattr_static(connector, "records", None)
+    if isinstance(declared, type) and issubclass(declared, RecordShape):
+        raise BadPlugin(f"{name}.records is a class; write records = sluice.{declared.__name__}()")
+    if declared_shape(connector) is None:
+        return
+    if issubclass(connector, Sink):
+        raise BadPlugin(f"{name} is a sink, and only a source declares `records`; a sink has `accepts` in its job_declaration")
+    with contextlib.suppress(tomllib.TOMLDecodeError):  # the daemon reports it
+        if "produces" in tomllib.loads(connector.job_declaration):
+            raise BadPlugin(f"{name} declares `records`, so remove `produces` from its job_declaration")
 
 
 def _describe_codes(codes: object) -> list[dict[str, str]]:
@@ -101,6 +118,7 @@ class Plugin:
             if inspect.isabstract(connector):
                 raise BadPlugin(f"{connector.__name__} does not implement {', '.join(sorted(connector.__abstractmethods__))}")
             _refuse_unreachable_methods(connector)
+            _refuse_misplaced_records(connector)
             if not _ID.fullmatch(each) or ids.count(each) > 1:
                 raise BadPlugin(f"the connector id '{each}' is repeated or is not [a-z][a-z0-9_]*")
 

@@ -17,6 +17,7 @@ from ..connector import Sink, Source
 from ..errors import LIBRARY_ERROR, TRACEBACK, CancelledError, FatalError, SluiceError, classify
 from ..exact_json import from_json, to_json
 from ..queues import QueueSource
+from ..record_shape import declared_shape
 from ..results import SourceWriter, WriteResult
 from . import instance, wire
 from .events import DaemonContext
@@ -152,7 +153,7 @@ class Server:
     def _call_poll(self, arguments: wire.Reader) -> None:
         max_records, max_bytes, wait_until_ns, batch_id = arguments.numbers("IQQQ")
         writer = SourceWriter(batch_id, max_records=max_records, max_bytes=max_bytes, wait_until=wait_until_ns / 1e9, record_bytes_max=self._limits[0],
-                              state_bytes_max=self._limits[1])
+                              state_bytes_max=self._limits[1], shape=declared_shape(self._class))
         self._connector.poll(writer)
         self._interruptible = False
         if not self._can_reject and (error := next((record.error for record in writer.records if record.error), None)):

@@ -188,6 +188,10 @@ class Listing(abc.ABC):
         """The source has returned to an earlier position."""
         self.trail.restart()
 
+    def retire(self) -> None:
+        """Another listing replaces this one, and sets again the conditions that still hold."""
+        self.trail.clear_stuck()
+
     def report_expired_token(self, hint: str) -> None:
         text = "the page token expired, so the source started again at the first page; items repeat, and items that the back end no longer lists are missed"
         self.context.set_condition("paging.token_expired", text, hint=hint)

@@ -177,6 +177,9 @@ class Lookback(Listing):
         self._tops.clear()
         self._sweep, self._settled, self._due = None, None, 0.0
 
+    def retire(self) -> None:
+        self._inner.retire()
+
     def _must_sweep(self, position: Tracked) -> bool:
         is_in_pass = isinstance(position.inner, Feed) and position.inner.current is not None
         return bool(position.window.entries) and position.top not in (None, self._settled) and not is_in_pass and time.monotonic() >= self._due

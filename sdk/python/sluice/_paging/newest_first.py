@@ -122,6 +122,10 @@ class NewestFirst(Listing):
         super().rewind()
         self._has_found_records, self._are_ties_checked = True, False
 
+    def retire(self) -> None:
+        super().retire()
+        self._report_ties(Bound())
+
     def _request(self, mark: Bound, current: Pass) -> Response:
         page = Response.of(self._fetch(PageRequest(as_stored(mark.cursor), as_stored(current.token), self.limit, as_stored(current.before))), "fetch")
         if any(record.cursor is None for record in page.records):

@@ -59,6 +59,11 @@ class OldestFirst(Listing):
         super().rewind()
         self._previous_first = None
 
+    def retire(self) -> None:
+        super().retire()
+        if self._reported_time is not None:
+            self.context.clear_condition("paging.ties")
+
     def _request(self, after: Any, token: Any = None) -> Response:
         self._sent = PageRequest(after, token, self.limit)
         return self._probe(after, token)

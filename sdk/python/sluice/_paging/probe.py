@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ..errors import RecordError, classify
-from ..pages import Page
+from ..pages import Page, PageTooLarge
 from .listing import rejects_position
 
 
@@ -51,9 +51,10 @@ class Probe:
             result = read_fully(fetch(request))
         except Exception as raised:
             error = classify(raised, "poll")
-            # The poll handles a stale position and a bad item. It also waits for the client's own limit, which `connect` may have reached.
+            # The poll handles a stale position, a bad item and a page that is too large.
+            # It also waits for the client's own limit, which `connect` may have reached.
             is_bad_item = isinstance(error, RecordError) and not error.http_status
-            if (self._has_position and rejects_position(error)) or is_bad_item or error.code == "http.rate_limited":
+            if (self._has_position and rejects_position(error)) or is_bad_item or isinstance(error, PageTooLarge) or error.code == "http.rate_limited":
                 self._kept = request, raised
             elif error is raised:
                 raise

@@ -8,11 +8,13 @@ from typing import Any, NamedTuple
 from ..context import Context
 from ..cursors import as_stored
 from ..errors import classify, stop_at_record_error
+from ..pages import PageTooLarge
 from ..results import SourceWriter
 from .children import Pending
 from .listing import Listing, Loaded, is_throttled
 from .probe import Probe
 from .replay import Replay
+from .sizer import PageSizer
 
 _POLL_SECONDS = 0.05  # a poll fetches further pages until it is this old
 
@@ -39,10 +41,19 @@ class Level(NamedTuple):
         return self._replace(position=self.page.advance(self.position, records[self.emitted:index]), emitted=index), pending
 
 
+class Starter(NamedTuple):
+    """Starts the listing of the source's records, or of the children, with the page size of `sizer`."""
+
+    sizer: PageSizer
+    start: Callable[[Any], Level]  # at a stored state
+
+
 class Reader:
-    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Level, children: Level, replay: Replay, probe: Probe) -> None:
+    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Starter, children: Starter, state: Any, replay: Replay,
+                 probe: Probe) -> None:
         self._context, self._poll_interval, self._replay, self._probe = context, poll_interval, replay, probe
-        self._items, self._children = items, children
+        self._item_starter, self._child_starter = items, children
+        self._items, self._children = items.start(state), children.start(state)
         self._in_flight: dict[int, tuple[Level, Level]] = {}  # the progress before each batch that has no result yet
         self._failure: Exception | None = None
 
@@ -97,20 +108,32 @@ class Reader:
         return {**self._items.position.to_state(), **self._children.position.to_state()}
 
     def _load(self, has_progress: Callable[[], bool]) -> bool:
-        """Returns False if the request failed after earlier pages of this poll. They are stored first, and the next poll raises the error."""
+        """Returns False if the request failed after earlier pages of this poll. They are stored first, and the next poll raises the error.
+
+        It also returns False if the page was too large, and the next poll is to request a smaller one.
+        """
+        reads_children = bool(self._children.position.listings)
+        sizer, start = self._child_starter if reads_children else self._item_starter
+        if self._level.listing.limit != sizer.size:  # a token may be valid for only one page size, so the listing continues as after a restart
+            self._level.listing.retire()
+            self._level = start(as_stored(self._state()))
         listing, position = self._level.listing, self._level.position
         try:
             with stop_at_record_error('return Record(..., problem="why") for the item to reject it, or Record(..., skip=True) to pass over it'):
                 page = listing.load(position)
         except Exception as error:
-            self._failure = error if has_progress() else None
             failure = classify(error, "poll")
             self._replay.end_attempt(is_throttled(failure))
+            if isinstance(failure, PageTooLarge) and sizer.shrink(failure):
+                self._level = Level(listing, position)
+                return False
+            self._failure = error if has_progress() else None
             self._level = Level(listing, listing.recover(position, failure))
             if self._failure is None:
                 raise
             return False
         self._replay.end_attempt(was_throttled=False)
+        sizer.grow(may_restart=page.is_idle or reads_children)
         is_stale = self._probe.take_replayed() and not page.records
         self._level = Level(listing, page.start, page, due=time.monotonic() + self._poll_interval().total_seconds() if page.is_idle and not is_stale else 0.0)
         return True

@@ -7,6 +7,9 @@ and `requests_per_second` like the command. To imitate your own API, subclass Mo
 GET /items and GET /items/ID/comments return {"items": [{"id": 1, ...}]}. `limit` is at most 100, and `after=ID` selects later items. With tokens,
 send `next` as `page_token`; numbered pages take `page`. A POST to either path adds a JSON object, and needs no login. GET /health returns {}.
 
+With the paging `since`, which the source templates use, each item has `updated`, the microseconds since 1970 of its last change. GET /items lists
+them in that order, and `since=TIME` selects those with `updated >= TIME`. A POST to /items/ID changes the given fields of an item.
+
 POST /events stores {"id", "data"} objects or records as JSON, sent as an array or one per line. A repeated id is stored once, and GET /events lists
 the stored events. An event with the data {"reject": 400, "reason": "too long"} fails the request with that status, and none of its events is stored.
 An event with null data fails with 422.

@@ -4,6 +4,7 @@ import bisect
 import collections
 import re
 import threading
+import time
 from typing import Any, Self
 
 from ..exact_json import from_json
@@ -26,7 +27,7 @@ class MockApi:
     def __init__(self, port: int = 0, *, paging: Paging = "cursor", newest_first: bool = False, oauth: OauthServer | None = None,
                  requests_per_second: int = 0) -> None:
         """Without `oauth`, requests need the bearer token TOKEN. A request above a `requests_per_second` other than 0 gets the status 429."""
-        if newest_first and paging == "cursor":
+        if newest_first and paging in ("cursor", "since"):
             raise ValueError("a newest-first listing needs the paging token, link or number")
         self.paging, self.oauth, self.requests_per_second = paging, oauth, requests_per_second
         self.items: list[Item] = []  # in the order of the listing
@@ -35,8 +36,8 @@ class MockApi:
         self.failures: list[int | str | Response] = []  # for the next requests: a status, a name in FAULTS, or a response
         self.outage: int | str | Response | None = None  # the same for all requests
         self.history: list[tuple[Request, Response]] = []
-        self._rank = listing.newest_first if newest_first else listing.by_id
-        self._last_item = self._last_comment = self._updates = 0
+        self._rank = listing.newest_first if newest_first else listing.by_update if paging == "since" else listing.by_id
+        self._last_item = self._last_comment = self._updates = self._last_time = 0
         self._recent: collections.deque[float] = collections.deque()
         self._lock = threading.RLock()
         self._server = Server(port, self._respond)
@@ -51,16 +52,24 @@ class MockApi:
         self._server.server_close()
 
     def add(self, **fields: object) -> Item:
-        """Adds an item with the next id. With an earlier `updated`, it appears late in a newest-first listing."""
+        """Adds an item with the next id. With an earlier `updated`, it appears late in a listing by that time."""
         with self._lock:
             self._last_item += 1
             self.comments[self._last_item] = []
             return self._insert({"id": self._last_item, **fields})
 
     def update(self, item_id: int, **fields: object) -> Item:
-        """Changes an item, which moves it to the top of a newest-first listing."""
+        """Changes an item, which makes it the newest one of a listing by `updated`."""
         with self._lock:
             return self._insert(self._take(item_id) | fields, is_update=True)
+
+    def put(self, item: Item) -> Item:
+        """Stores a whole item, in place of the one with its `id`. It keeps its `updated`, if it has one."""
+        with self._lock:
+            self.items[:] = [each for each in self.items if each["id"] != item["id"]]
+            self._last_item = max(self._last_item, item["id"])
+            self.comments.setdefault(item["id"], [])
+            return self._insert(dict(item))
 
     def delete(self, item_id: int) -> None:
         with self._lock:
@@ -81,6 +90,8 @@ class MockApi:
             if request.method == "POST":
                 return Response(body=self.add(**from_json(request.body)))
             return listing.page_of(self.items, self._rank, self.paging, request, self.url)
+        if (one := re.fullmatch(r"/items/(\d+)", request.path)) and request.method == "POST" and int(one[1]) in self.comments:
+            return Response(body=self.update(int(one[1]), **from_json(request.body)))
         if (child := re.fullmatch(r"/items/(\d+)/comments", request.path)) and int(child[1]) in self.comments:
             if request.method == "POST":
                 return Response(body=self.add_comment(int(child[1]), **from_json(request.body)))
@@ -93,9 +104,10 @@ class MockApi:
         """Runs for each newly stored event."""
 
     def _insert(self, item: Item, is_update: bool = False) -> Item:
-        if self._rank is listing.newest_first and (is_update or not isinstance(item.get("updated"), int)):
+        if self._rank is not listing.by_id and (is_update or not isinstance(item.get("updated"), int)):
             self._updates += 1
-            item["updated"] = self._updates // _UPDATES_PER_TICK + 1
+            self._last_time = max(self._last_time + 1, time.time_ns() // 1000)
+            item["updated"] = self._last_time if self.paging == "since" else self._updates // _UPDATES_PER_TICK + 1
         bisect.insort(self.items, item, key=self._rank)
         return item
 

@@ -11,6 +11,7 @@ from ..connector import Sink, Source
 from ..context import Context
 from ..errors import SluiceError, classify
 from ..paging import PagedSource
+from ..record_shape import declared_shape
 from ..records import Assignment, Batch, Partition, Record, SinkRecord
 from ..results import SourceWriter, WriteResult
 
@@ -82,7 +83,8 @@ class SourceDriver:
     def poll(self, *, max_records: int = 1000, store: bool = True, wait: float = 0) -> list[Record]:
         """Polls once and reports the result. With `store=False`, the log rejects the batch. The source may wait for `wait` seconds."""
         self._batch_id += 1
-        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic() + wait)
+        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic() + wait,
+                              shape=declared_shape(self._class))
         with _as_daemon("poll"):
             self.source.poll(writer)
         if store:

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 import pytest
 import sluice
-from sluice.testing import SinkConformance, SinkDriver
+from sluice.testing import SinkConformance, SinkDriver, SinkStory
 
 from sink_template import SinkTemplate
 
@@ -21,6 +21,23 @@ class TestConformance(SinkConformance):
 
     def stored(self):
         return [data["n"] for data in self.api.events.values()]
+
+
+class TestStory(SinkStory):
+    """Writes rows that change, and checks the answers that the API's data gives."""
+
+    connector = SinkTemplate
+    cannot_play = dict.fromkeys(("update", "removed_field", "delete"), "the API only appends events")
+
+    @pytest.fixture(autouse=True)
+    def back_end(self, api, config):
+        self.api, self.plugin_config = api, config
+
+    def config(self):
+        return self.plugin_config
+
+    def read_back(self):
+        return self.api.events.values()
 
 
 def test_only_bad_records_become_dead_letters(api, config):

@@ -3,7 +3,7 @@ from decimal import Decimal
 
 import pytest
 import sluice
-from sluice.testing import SourceConformance, SourceDriver
+from sluice.testing import SourceConformance, SourceDriver, SourceStory
 
 from source_template import SourceTemplate
 
@@ -26,10 +26,33 @@ class TestConformance(SourceConformance):
             self.api.add(name="tea")
 
 
+class TestStory(SourceStory):
+    """Changes the API's items, and checks that the records give the same answers as the API."""
+
+    connector = SourceTemplate
+    cannot_play = {"delete": "the API does not list deleted items"}
+
+    @pytest.fixture(autouse=True)
+    def back_end(self, api, config):
+        self.api, self.plugin_config = api, config
+
+    def config(self):
+        return self.plugin_config
+
+    def put(self, item, time):
+        self.api.put(item | {"updated": int(time.timestamp()) * 1_000_000})
+
+    def delete(self, item_id):
+        self.api.delete(item_id)
+
+    def read_back(self):
+        return self.api.items
+
+
 def test_an_item_becomes_a_record_with_exact_numbers(api, config):
-    api.add(name="tea", price=Decimal("19.90"))
+    api.add(name="tea", price=Decimal("19.90"), updated=1772368200000000)
     with SourceDriver(SourceTemplate, config) as driver:
-        assert [(record.key, record.payload) for record in driver.drain()] == [(b"1", b'{"id":1,"name":"tea","price":19.90}')]
+        assert [(record.key, record.payload) for record in driver.drain()] == [(b"1", b'{"id":1,"name":"tea","price":19.90,"updated":1772368200000000}')]
 
 
 def test_the_cursor_passes_drafts_and_an_invalid_item(api, config):
@@ -37,7 +60,7 @@ def test_the_cursor_passes_drafts_and_an_invalid_item(api, config):
         api.add(**fields)
     with SourceDriver(SourceTemplate, config) as driver:
         assert [record.key for record in driver.drain()] == [b"14"]
-    assert [(record.key, error.text) for record, error in driver.dead_letters] == [(b"13", "it is marked as invalid")]
+    assert [(record.cursor[1], error.text) for record, error in driver.dead_letters] == [(13, "it is marked as invalid")]
 
 
 def test_an_outage_loses_no_item(api, config):
