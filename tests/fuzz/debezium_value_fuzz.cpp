@@ -42,7 +42,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   table.columns = {column};
   debezium::TableEncoder encoder(settings, table, [](const std::string& /*column*/, debezium::Loss /*loss*/) {});
   const cdc::Tuple row{{.kind = cdc::Cell::Kind::kText, .text = text}};
-  const cdc::Event event = encoder.event({.op = 'c', .rows = {.after = &row}, .source = ""});
+  const cdc::Event event = encoder.event({.op = 'c', .rows = {.after = &row}});
   if (!sluice::is_utf8(text)) return 0;
   sluice::JsonDocument document;
   static_cast<void>(document.parse(event.key.value_or("")));

@@ -6,14 +6,25 @@
 #include <sluice/change/table_info.hpp>
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
+
 namespace sluice::cdc {
 namespace {
 
-template <typename Item, typename Encode>
-std::string json_array_of(const std::vector<Item>& items, const Encode& encode) {
-  std::string out = "[";
-  for (const Item& item : items) out.append(out.size() > 1 ? "," : "").append(encode(item));
-  return out + ']';
+void write_listed_table(const ListedTable& table, JsonWriter& json) {
+  json.begin_object().key("schema").string(table.schema).key("name").string(table.name).key("topic").string(table.topic);
+  json.key("state").string(table.state).raw_members(table.own_members).key("columns").begin_array();
+  for (const ListedTable::Column& column : table.columns)
+    json.begin_object().key("name").string(column.name).key("key").boolean(column.key).end_object();
+  json.end_array().key("excluded").strings(table.excluded).end_object();
+}
+
+void write_problem(const Problem& problem, JsonWriter& json) {
+  if (problem) {
+    json.begin_object().key("text").string(problem.text).key("hint").string(problem.hint).end_object();
+  } else {
+    json.null();
+  }
 }
 
 }  // namespace
@@ -65,35 +76,39 @@ std::vector<std::vector<std::string>> SnapshotRequest::keys(std::string_view tab
 }
 
 std::string snapshot_response(const std::vector<std::string>& labels) {
-  return fmt::format(R"({{"tables":{}}})", json_array_of(labels, json_quote));
+  return json_text([&](JsonWriter& json) { json.begin_object().key("tables").strings(labels).end_object(); });
 }
 
 std::string tables_response(const std::vector<ListedTable>& tables, const std::vector<std::string>& withheld) {
-  const auto column_json = [](const ListedTable::Column& column) {
-    return fmt::format(R"({{"name":{},"key":{}}})", json_quote(column.name), column.key);
-  };
-  const auto table_json = [&](const ListedTable& table) {
-    return fmt::format(R"({{"schema":{},"name":{},"topic":{},"state":"{}"{},"columns":{},"excluded":{}}})", json_quote(table.schema),
-                       json_quote(table.name), json_quote(table.topic), table.state, table.own_members,
-                       json_array_of(table.columns, column_json), json_array_of(table.excluded, json_quote));
-  };
-  return fmt::format(R"({{"tables":{},"withheld":{}}})", json_array_of(tables, table_json), json_array_of(withheld, json_quote));
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().key("tables").begin_array();
+    for (const ListedTable& table : tables) write_listed_table(table, json);
+    json.end_array().key("withheld").strings(withheld).end_object();
+  });
 }
 
 std::string CatalogCheck::json() const {
-  const auto problem_json = [](const Problem& problem) {
-    return problem ? fmt::format(R"({{"text":{},"hint":{}}})", json_quote(problem.text), json_quote(problem.hint)) : "null";
-  };
-  const auto table_json = [&](const Table& table) {
-    return fmt::format(R"({{"schema":{},"name":{},"problem":{}}})", json_quote(table.schema), json_quote(table.name),
-                       problem_json(table.problem));
-  };
-  return fmt::format(R"({{"tables":{},"problems":{},"replica_stopped":{},"replica_lag_seconds":{}}})", json_array_of(tables, table_json),
-                     json_array_of(problems, problem_json), problem_json(replica_stopped), replica_lag_s);
+  return json_text([&](JsonWriter& out) {
+    out.begin_object().key("tables").begin_array();
+    for (const Table& table : tables) {
+      out.begin_object().key("schema").string(table.schema).key("name").string(table.name);
+      write_problem(table.problem, out.key("problem"));
+      out.end_object();
+    }
+    out.end_array().key("problems").begin_array();
+    for (const Problem& problem : problems) write_problem(problem, out);
+    out.end_array();
+    write_problem(replica_stopped, out.key("replica_stopped"));
+    out.key("replica_lag_seconds").number(replica_lag_s).end_object();
+  });
 }
 
-std::string position_response(std::int64_t current, std::int64_t stored) {
-  return fmt::format(R"({{"current":{},"stored":{}}})", current, stored);
+std::string position_response(std::int64_t current, std::int64_t stored, std::optional<std::uint64_t> compared) {
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().key("current").number(current).key("stored").number(stored);
+    if (compared) json.key("compared").number(*compared);
+    json.end_object();
+  });
 }
 
 }  // namespace sluice::cdc

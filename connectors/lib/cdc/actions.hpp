@@ -62,7 +62,7 @@ struct ListedTable {
   std::string name;
   std::string topic;
   std::string state;
-  std::string own_members = {};  // JSON members that only this source has, each after a comma
+  std::string own_members = "{}";  // a compact JSON object with the members that only this source has
   std::vector<Column> columns = {};
   std::vector<std::string> excluded = {};  // the columns that a comparison must leave out, if `compare_describe` shows them
 };
@@ -86,6 +86,6 @@ struct CatalogCheck {
 [[nodiscard]] std::string snapshot_response(const std::vector<std::string>& labels);
 // `withheld` has the labels of tables that the settings select by their present names, and that are rightly not captured.
 [[nodiscard]] std::string tables_response(const std::vector<ListedTable>& tables, const std::vector<std::string>& withheld = {});
-[[nodiscard]] std::string position_response(std::int64_t current, std::int64_t stored);
+[[nodiscard]] std::string position_response(std::int64_t current, std::int64_t stored, std::optional<std::uint64_t> compared = {});
 
 }  // namespace sluice::cdc

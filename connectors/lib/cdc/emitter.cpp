@@ -3,6 +3,7 @@
 
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/cdc/json_pattern.hpp"
 #include "connectors/lib/cdc/large_event.hpp"
 #include "connectors/lib/cdc/notices.hpp"
 
@@ -22,27 +23,28 @@ bool changes_key(const RowJson& format, const Tuple& before, const Tuple& after)
   return false;
 }
 
-void append_before_index(const Change& change, std::string& out) {
-  out.append(R"(,"source":{)").append(change.source);
-  for (const SourceNumber& number : change.numbers) append_number(out, number.label, number.value);
-  append_number(out, R"(,"commit_lsn":)", change.commit);
-  out += R"(,"index":)";
+// Writes the envelope from the end of the rows to the name of the index.
+void write_before_index(const Change& change, JsonWriter& json) {
+  json.raw_key(R"("source")").begin_object().raw_members(change.source);
+  for (const SourceNumber& number : change.numbers) write_number(number.quoted_name, number.value, json);
+  write_number(R"("commit_lsn")", change.commit, json);
+  json.raw_key(R"("index")");
 }
 
-void append_after_index(const Change& change, std::string& out) {
-  out.append(R"(},"op":")").push_back(change.op);
-  append_number(out, R"(","ts_ms":)", change.time_us / 1000);
-  out += '}';
+void write_after_index(const Change& change, JsonWriter& json) {
+  write_op(change, json.end_object());
+  write_number(R"("ts_ms")", change.time_us / 1000, json);
+  json.end_object();
 }
 
 blocks::Pattern snapshot_payload(std::size_t columns, const Change& first, std::uint8_t index_step) {
-  using blocks::Piece;
-  Piece before_index;
-  Piece after_index;
-  append_before_index(first, before_index.text);
-  append_after_index(first, after_index.text);
-  return {Piece::literal(R"({"before":null,"after":)"), Piece::row(columns), before_index,
-          Piece::counter(static_cast<std::uint64_t>(first.index), index_step), after_index};
+  JsonPattern payload;
+  payload.json().begin_object().key("before").null().key("after");
+  payload.hole(blocks::Piece::row(columns));
+  write_before_index(first, payload.json());
+  payload.hole(blocks::Piece::counter(static_cast<std::uint64_t>(first.index), index_step));
+  write_after_index(first, payload.json());
+  return payload.finish();
 }
 
 Event event_in_own_envelope(const RowJson& format, const Change& change) {
@@ -50,24 +52,25 @@ Event event_in_own_envelope(const RowJson& format, const Change& change) {
   const RowImages& rows = change.rows;
   std::string out;
   out.reserve(kTypicalEventBytes);
-  out += R"({"before":)";
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().raw_key(R"("before")");
   if (rows.before == nullptr) {
-    out += "null";
+    json.null();
   } else if (rows.before_is_key) {
-    format.append_key(*rows.before, out);
+    format.append_key(*rows.before, json.next_value());
   } else {
-    format.append_row(*rows.before, out);
+    format.append_row(*rows.before, json.next_value());
   }
-  out += R"(,"after":)";
+  json.raw_key(R"("after")");
   if (rows.after == nullptr) {
-    out += "null";
+    json.null();
   } else {
-    format.append_row(*rows.after, out);
-    out += format.unchanged_member(*rows.after);
+    format.append_row(*rows.after, json.next_value());
+    if (const std::string unchanged = format.unchanged_columns(*rows.after); !unchanged.empty()) json.key("unchanged").raw(unchanged);
   }
-  append_before_index(change, out);
-  append_number(out, "", change.index);
-  append_after_index(change, out);
+  write_before_index(change, json);
+  append_number(change.index, json.next_value());
+  write_after_index(change, json);
   Event event{.payload = std::move(out), .timestamp_us = change.time_us};
   if (const Tuple* row = rows.after != nullptr ? rows.after : rows.before) event.key = format.key(*row);
   return event;

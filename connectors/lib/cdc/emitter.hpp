@@ -35,7 +35,7 @@ struct EventTable {
   std::string label;  // the subject of its notices
   // Receives the code, cause and cure of an event that cannot be written, before any further record is queued.
   std::function<void(std::string, std::string_view, std::string_view)> on_refusal;
-  std::string source = {};                 // for the source's use: the start of Change::source
+  std::string source = {};                 // for the source's use: a JSON object with the first members of Change::source
   std::shared_ptr<Encoder> debezium = {};  // needed for events in Debezium's envelope
 
   // Set by Emitter::describe.

@@ -3,8 +3,8 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
-#include <utility>
+
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::cdc {
 
@@ -14,18 +14,11 @@ class EncodedTables {
   // Call it whenever a table changes.
   void reset() { list_.reset(); }
 
-  // Returns `head`, the tables separated by commas, and `tail`. `tables` maps keys to pointers to entries that have a member `encoded`.
-  template <typename Tables>
-  [[nodiscard]] std::string between(std::string_view head, const Tables& tables, std::string_view tail) const {
-    if (!list_) {
-      std::string list;
-      for (const auto& [key, table] : tables) list.append(list.empty() ? "" : ",").append(table->encoded);
-      list_ = std::make_shared<const std::string>(std::move(list));
-    }
-    std::string state;
-    state.reserve(head.size() + list_->size() + tail.size());
-    state.append(head).append(*list_).append(tail);
-    return state;
+  // Returns the JSON of the tables. After a reset, it calls `write` with a JsonWriter.
+  template <typename Write>
+  [[nodiscard]] const std::string& text(const Write& write) const {
+    if (!list_) list_ = std::make_shared<const std::string>(json_text(write));
+    return *list_;
   }
 
  private:

@@ -6,6 +6,7 @@
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/cdc/cell.hpp"
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/cdc/outbox.hpp"
 
 namespace sluice::cdc {
@@ -17,7 +18,7 @@ struct RowImages {
 };
 
 struct SourceNumber {
-  std::string_view label;  // such as ,"lsn":
+  std::string_view quoted_name;  // such as "lsn", with the quotes
   std::uint64_t value = 0;
 };
 
@@ -37,13 +38,19 @@ struct Change {
   std::int64_t commit = 0;
   std::int64_t index = 0;
   std::int64_t time_us = 0;
-  std::int64_t now_us = 0;             // set by the Emitter, for Debezium's envelope
-  std::string_view sequence = "null";  // JSON, for Debezium's envelope
-  std::string_view source = {};        // the source's own members of "source"; in Debezium's envelope each follows a comma
+  std::int64_t now_us = 0;         // set by the Emitter, for Debezium's envelope
+  std::string_view sequence = {};  // for Debezium's envelope; empty for null
+  std::string_view source = "{}";  // a compact JSON object with the source's own members of "source"
   // They follow `source` in Sluice's own envelope. Such changes can travel in mixed blocks, so all those of one EventTable must have the
-  // same `source` and labels.
+  // same `source` and names.
   std::span<const SourceNumber> numbers = {};
 };
+
+// Writes the member "op", whose letter needs no escape.
+inline void write_op(const Change& change, JsonWriter& json) {
+  std::string& out = json.raw_key(R"("op")").next_value();
+  for (const char c : {'"', change.op, '"'}) out += c;
+}
 
 // Writes the events of one table in one envelope.
 class Encoder {
@@ -55,11 +62,5 @@ class Encoder {
   // The value of kOldKeyHeader or kNewKeyHeader.
   [[nodiscard]] virtual std::string key_header(const Tuple& row) const = 0;
 };
-
-template <typename T>
-void append_number(std::string& out, std::string_view label, T value) {
-  const fmt::format_int digits(value);
-  out.append(label).append(digits.data(), digits.size());
-}
 
 }  // namespace sluice::cdc

@@ -6,9 +6,6 @@
 #include <fmt/format.h>
 #include <sluice/time/rfc3339.hpp>
 
-#include <sluice/change/table_info.hpp>
-#include "connectors/lib/sql/text.hpp"
-
 namespace sluice::cdc {
 namespace {
 
@@ -67,10 +64,8 @@ void DroppedTables::report(const Context& context, const CaptureSettings& settin
   raise_notice(context, Notice::kDroppedTable, subject, found_us);
 }
 
-std::string DroppedTables::encode() const {
-  std::string items;
-  for (const std::string& subject : subjects_) sql::append_item(items, json_quote(subject), ",");
-  return items.empty() ? "" : fmt::format(R"(,"dropped":[{}])", items);
+void DroppedTables::write_member(JsonWriter& json) const {
+  if (!subjects_.empty()) json.key("dropped").strings(subjects_);
 }
 
 DroppedTables DroppedTables::restore(const Context& context, const CaptureSettings& settings, std::string_view state) {

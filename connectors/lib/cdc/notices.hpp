@@ -8,6 +8,7 @@
 
 #include <sluice/context.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/cdc/capture_settings.hpp"
 
@@ -27,8 +28,8 @@ class DroppedTables {
  public:
   void report(const Context& context, const CaptureSettings& settings, const std::string& table, std::int64_t found_us = 0);
 
-  // The member ,"dropped":[...] of the state, or nothing.
-  [[nodiscard]] std::string encode() const;
+  // Writes the member "dropped" of the state, if there is a subject.
+  void write_member(JsonWriter& json) const;
   // Call when the source opens with a state. Hands the notices of release 0.2 to the host, and applies `truncate_events`.
   [[nodiscard]] static DroppedTables restore(const Context& context, const CaptureSettings& settings, std::string_view state);
 

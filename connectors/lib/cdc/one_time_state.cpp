@@ -3,30 +3,36 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/cdc/stored_key.hpp"
 
 namespace sluice::cdc {
+namespace {
+
+void write_job(const OneTimeState::Job& job, JsonWriter& json) {
+  json.begin_object().key("snapshot_only").boolean(true).key("scope").string(job.scope).key("generation").string(job.generation);
+  json.key("commit").number(job.commit).key("tables").begin_array();
+  for (const auto& [id, table] : job.tables) {
+    json.begin_object().key("id").string(id);
+    if (table.done) json.key("rows").number(table.rows);
+    if (table.earlier_rows > table.rows) json.key("earlier").number(table.earlier_rows);
+    if (table.reload) json.key("reload").boolean(true);
+    if (table.is_settled) json.key("settled").boolean(true);
+    json.end_object();
+  }
+  json.end_array().key("current").string(job.current).key("version").number(job.version).key("signature").number(job.signature);
+  json.key("snapshot").string(job.snapshot).key("restarts").number(job.restarts).key("failures").number(job.failures);
+  json.key("finished").boolean(job.is_finished).key("mixed").boolean(job.is_mixed);
+  if (job.has_continued) json.key("continued").boolean(true);
+  json.end_object();
+}
+
+}  // namespace
 
 void OneTimeState::set(Job changed) {
-  std::string tables;
-  for (const auto& [id, table] : changed.tables) {
-    tables += fmt::format(R"({}{{"id":{}{}{}{}{}}})", tables.empty() ? "" : ",", json_quote(id),
-                          table.done ? fmt::format(R"(,"rows":{})", table.rows) : "",
-                          table.earlier_rows > table.rows ? fmt::format(R"(,"earlier":{})", table.earlier_rows) : "",
-                          table.reload ? R"(,"reload":true)" : "", table.is_settled ? R"(,"settled":true)" : "");
-  }
-  changed.encoded =
-      fmt::format(R"({{"snapshot_only":true,"scope":{},"generation":{},"commit":{},"tables":[{}],"current":{},"version":{},"signature":{})",
-                  json_quote(changed.scope), json_quote(changed.generation), changed.commit, tables, json_quote(changed.current),
-                  changed.version, changed.signature);
-  changed.encoded += fmt::format(R"(,"snapshot":{},"restarts":{},"failures":{},"finished":{},"mixed":{})", json_quote(changed.snapshot),
-                                 changed.restarts, changed.failures, changed.is_finished, changed.is_mixed);
-  if (changed.has_continued) changed.encoded += R"(,"continued":true)";
+  changed.encoded = json_text([&](JsonWriter& json) { write_job(changed, json); });
   job = std::make_shared<const Job>(std::move(changed));
 }
 
@@ -60,7 +66,11 @@ void OneTimeState::settle() {
 }
 
 std::string OneTimeState::encode() const {
-  return fmt::format(R"({},"rows":{},"cursor":{},"at_rest":{}}})", job->encoded, rows, cursor ? encode_key(*cursor) : "[]", at_rest);
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().raw_members(job->encoded).key("rows").number(rows);
+    write_key(cursor ? *cursor : std::vector<std::string>(), json.key("cursor"));
+    json.key("at_rest").boolean(at_rest).end_object();
+  });
 }
 
 std::optional<OneTimeState> OneTimeState::decode(std::string_view text) {

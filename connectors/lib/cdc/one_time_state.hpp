@@ -37,7 +37,7 @@ struct OneTimeState {
     bool is_finished = false;                  // the last read has sent every table
     bool is_mixed = false;                     // the tables come from snapshots that may differ
     bool has_continued = false;                // an interruption has caused that
-    std::string encoded = {};                  // set by OneTimeState::set
+    std::string encoded = {};                  // a JSON object, set by OneTimeState::set
   };
 
   std::shared_ptr<const Job> job = std::make_shared<const Job>();

@@ -5,6 +5,7 @@
 #include <sluice/blocks/mixed.hpp>
 #include <sluice/change/table_info.hpp>
 
+#include "connectors/lib/cdc/json_pattern.hpp"
 #include "connectors/lib/cdc/value_form.hpp"
 
 namespace sluice::cdc {
@@ -16,56 +17,60 @@ constexpr std::size_t kPackedBytesMax = 8U << 10;
 // Each cell is a tag, as in a row block, and its text.
 using PackedTag = std::uint32_t;
 
-class PatternWriter {
- public:
-  explicit PatternWriter(blocks::Pattern& pattern) : pattern_(pattern) {}
-
-  void text(std::string_view bytes) {
-    if (pattern_.empty() || pattern_.back().kind != blocks::Piece::Kind::kLiteral) pattern_.emplace_back();
-    pattern_.back().text += bytes;
-  }
-  void cell(std::string_view label, std::size_t column) {
-    text(label);
-    pattern_.push_back(blocks::Piece::cell(column));
-  }
-  // Writes an object of the row or key whose cells begin at `next`. Returns the cell after them.
-  std::size_t object(const RowJson& format, std::size_t next, bool has_only_key, bool writes_only_key) {
-    std::string_view separator;
-    text("{");
-    for (const ColumnDescription& column : format.columns()) {
-      if (column.key || !writes_only_key) cell(fmt::format("{}{}:", std::exchange(separator, ","), json_quote(column.name)), next);
-      if (column.key || !has_only_key) ++next;
+// Writes an object of the row or key whose cells begin at `next`. Returns the cell after them.
+std::size_t write_cells(const RowJson& format, std::size_t next, bool has_only_key, bool writes_only_key, JsonPattern& pattern) {
+  pattern.json().begin_object();
+  for (const ColumnDescription& column : format.columns()) {
+    if (column.key || !writes_only_key) {
+      pattern.json().key(column.name);
+      pattern.hole(blocks::Piece::cell(next));
     }
-    text("}");
-    return next;
+    if (column.key || !has_only_key) ++next;
   }
-
- private:
-  blocks::Pattern& pattern_;
-};
+  pattern.json().end_object();
+  return next;
+}
 
 ChangeShape shape_of(const RowJson& format, const Change& change) {
   const RowImages& rows = change.rows;
+  JsonPattern payload;
+  JsonWriter& json = payload.json();
+  std::size_t next = 0;
+  json.begin_object().key("before");
+  if (rows.before == nullptr) {
+    json.null();
+  } else {
+    next = write_cells(format, next, rows.before_is_key, rows.before_is_key, payload);
+  }
+  const std::size_t after = next;
+  json.key("after");
+  if (rows.after == nullptr) {
+    json.null();
+  } else {
+    next = write_cells(format, next, /*has_only_key=*/false, /*writes_only_key=*/false, payload);
+    if (const std::string unchanged = format.unchanged_columns(*rows.after); !unchanged.empty()) json.key("unchanged").raw(unchanged);
+  }
+  const auto cell_member = [&](std::string_view quoted_name) {
+    json.raw_key(quoted_name);
+    payload.hole(blocks::Piece::cell(next++));
+  };
+  json.key("source").begin_object().raw_members(change.source);
+  for (const SourceNumber& number : change.numbers) cell_member(number.quoted_name);
+  cell_member(R"("commit_lsn")");
+  cell_member(R"("index")");
+  json.end_object().key("op").string({&change.op, 1});
+  cell_member(R"("ts_ms")");
+  json.end_object();
   ChangeShape shape;
-  PatternWriter payload(shape.patterns.payload);
-  payload.text(rows.before == nullptr ? R"({"before":null)" : R"({"before":)");
-  const std::size_t after = rows.before == nullptr ? 0 : payload.object(format, 0, rows.before_is_key, rows.before_is_key);
-  payload.text(rows.after == nullptr ? R"(,"after":null)" : R"(,"after":)");
-  std::size_t next = rows.after == nullptr ? after : payload.object(format, after, /*has_only_key=*/false, /*writes_only_key=*/false);
-  if (rows.after != nullptr) payload.text(format.unchanged_member(*rows.after));
-  payload.text(fmt::format(R"(,"source":{{{})", change.source));
-  for (const SourceNumber& number : change.numbers) payload.cell(number.label, next++);
-  payload.cell(R"(,"commit_lsn":)", next++);
-  payload.cell(R"(,"index":)", next++);
-  payload.cell(fmt::format(R"(}},"op":"{}","ts_ms":)", change.op), next++);
-  payload.text("}");
+  shape.patterns.payload = payload.finish();
   shape.patterns.columns.resize(next);
 
   constexpr std::size_t kPieceBytes = 10;
   for (const blocks::Piece& piece : shape.patterns.payload) shape.fixed_bytes += piece.text.size() + kPieceBytes;
   if (std::ranges::none_of(format.columns(), &ColumnDescription::key)) return shape;
-  PatternWriter key(shape.patterns.key.emplace());
-  key.object(format, rows.after == nullptr ? 0 : after, rows.after == nullptr && rows.before_is_key, /*writes_only_key=*/true);
+  JsonPattern key;
+  write_cells(format, rows.after == nullptr ? 0 : after, rows.after == nullptr && rows.before_is_key, /*writes_only_key=*/true, key);
+  shape.patterns.key = key.finish();
   for (const blocks::Piece& piece : *shape.patterns.key) shape.fixed_bytes += piece.text.size() + kPieceBytes;
   return shape;
 }
@@ -148,7 +153,7 @@ std::optional<Event> ChangePacker::pack(const RowJson& format, const Change& cha
   if (!cells.is_complete() || format.columns().size() > blocks::kColumnsMax / 4) return std::nullopt;
 
   shape_id_ = {change.op, static_cast<char>(rows.before != nullptr), static_cast<char>(rows.before_is_key)};
-  if (rows.after != nullptr) shape_id_ += format.unchanged_member(*rows.after);
+  if (rows.after != nullptr) shape_id_ += format.unchanged_columns(*rows.after);
   auto found = shapes_.find(shape_id_);
   if (found == shapes_.end()) {
     if (shapes_.size() >= kShapesPerTableMax) return std::nullopt;

@@ -9,6 +9,7 @@
 #include <sluice/change_event.hpp>
 
 #include "connectors/lib/cdc/cell.hpp"
+#include "connectors/lib/cdc/object_template.hpp"
 
 namespace sluice::cdc {
 
@@ -21,8 +22,8 @@ class RowJson {
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
   // The JSON value of one column.
   [[nodiscard]] std::string value(std::size_t column, const Cell& cell) const;
-  // The envelope's member "unchanged", after a comma. Empty if the row has all its values.
-  [[nodiscard]] std::string unchanged_member(const Tuple& row) const;
+  // The JSON array for the envelope's member "unchanged". Empty if the row has all its values.
+  [[nodiscard]] std::string unchanged_columns(const Tuple& row) const;
   // Nothing if the table has no key.
   [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
   [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
@@ -34,12 +35,14 @@ class RowJson {
  private:
   void append_cell(std::size_t column, const Cell& cell, std::string& out) const;
   void append_object(const Tuple& row, bool key_only, std::string& out) const;
+  void append_partial_object(const Tuple& row, bool key_only, std::string& out) const;
 
   std::string full_header_;
   std::string short_header_;
   std::vector<ColumnDescription> columns_;
   std::string collations_;
-  std::vector<std::string> labels_;  // "name":
+  ObjectTemplate row_template_;
+  ObjectTemplate key_template_;
   bool has_key_ = false;
 };
 

@@ -4,11 +4,10 @@
 #include <algorithm>
 #include <exception>
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
+
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::cdc {
 namespace {
@@ -20,31 +19,36 @@ constexpr std::size_t kSampleScanRows = 4096;  // passes quickly over blocks wit
 // A visitor has no other way to end a scan.
 struct SampleIsFull : std::exception {};
 
-std::string sample_value(std::optional<std::string_view> value) {
-  if (!value) return "null";
-  std::size_t size = std::min(value->size(), kSampleValueBytesMax);
-  while (size > 0 && size < value->size() && (static_cast<unsigned char>((*value)[size]) & 0xC0U) == 0x80U) --size;
-  const std::string start(value->substr(0, size));
-  if (!is_utf8(start)) return json_quote("(not UTF-8)");
-  return json_quote(size < value->size() ? start + "…" : start);
+std::string sample_text(std::string_view value) {
+  std::size_t size = std::min(value.size(), kSampleValueBytesMax);
+  while (size > 0 && size < value.size() && (static_cast<unsigned char>(value[size]) & 0xC0U) == 0x80U) --size;
+  const std::string start(value.substr(0, size));
+  if (!is_utf8(start)) return "(not UTF-8)";
+  return size < value.size() ? start + "…" : start;
 }
 
-std::vector<std::string> first_rows(compare::Table& table) {
-  std::vector<std::string> rows;
+// Writes an array for each row.
+void write_first_rows(compare::Table& table, JsonWriter& json) {
+  std::size_t rows = 0;
   const auto visit = [&](const compare::RowView& row) {
     if (row.filtered_out) return;
-    std::vector<std::string> values(row.values.size());
-    std::ranges::transform(row.values, values.begin(), sample_value);
-    rows.push_back(fmt::format("[{}]", fmt::join(values, ",")));
-    if (rows.size() == kSampleRowsMax) throw SampleIsFull();
+    json.begin_array();
+    for (const std::optional<std::string_view> value : row.values) {
+      if (value) {
+        json.string(sample_text(*value));
+      } else {
+        json.null();
+      }
+    }
+    json.end_array();
+    if (++rows == kSampleRowsMax) throw SampleIsFull();
   };
   try {
     compare::Key cursor = table.read_unordered({}, kSampleScanRows, visit);
     while (!cursor.empty()) cursor = table.read_unordered(cursor, kSampleScanRows, visit);
   } catch (const SampleIsFull&) {
-    return rows;
+    return;
   }
-  return rows;
 }
 
 }  // namespace
@@ -58,10 +62,14 @@ std::string sample_rows(const ActionRequest& request, const compare::OpenTable& 
   std::vector<std::string> names;
   for (compare::Column& column : columns) {
     column.key = true;  // the database would replace a long value outside the key with its hash
-    names.push_back(json_quote(column.name));
+    names.push_back(column.name);
   }
   table->select(columns, {});
-  return fmt::format(R"({{"columns":[{}],"rows":[{}]}})", fmt::join(names, ","), fmt::join(first_rows(*table), ","));
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().key("columns").strings(names).key("rows").begin_array();
+    write_first_rows(*table, json);
+    json.end_array().end_object();
+  });
 }
 
 }  // namespace sluice::cdc

@@ -4,6 +4,7 @@
 #include <sluice/change/table_info.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/cdc/json_pattern.hpp"
 #include "connectors/lib/cdc/value_form.hpp"
 
 namespace sluice::cdc {
@@ -14,17 +15,21 @@ void SnapshotBlock::begin(const RowJson& format, const Event& model, blocks::Pat
   constexpr std::uint64_t kGrowthMax = 12;
   blocks::Template shape{
       .payload = std::move(payload), .origin_timestamp_us = model.timestamp_us, .format = static_cast<std::uint16_t>(model.format)};
-  blocks::Pattern key;
+  JsonPattern key;
+  bool has_key = false;
+  key.json().begin_object();
   types_.clear();
   for (const ColumnDescription& column : format.columns()) {
     if (column.key) {
-      key.push_back(Piece::literal((key.empty() ? '{' : ',') + json_quote(column.name) + ':'));
-      key.push_back(Piece::cell(types_.size()));
+      key.json().key(column.name);
+      key.hole(Piece::cell(types_.size()));
+      has_key = true;
     }
     shape.columns.push_back(column.name);
     types_.push_back(column.type);
   }
-  if (!key.empty()) shape.key.emplace(std::move(key)).push_back(Piece::literal("}"));
+  key.json().end_object();
+  if (has_key) shape.key = key.finish();
   for (const auto& [name, value] : model.destination->headers) shape.headers.push_back({std::string(name), {Piece::literal(value)}});
   builder_.reset(std::move(shape));
   destination_ = model.destination;

@@ -8,14 +8,21 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::cdc {
 
-// A JSON array of base64 strings, because the values need not be UTF-8.
-[[nodiscard]] inline std::string encode_key(const std::vector<std::string>& key) {
-  std::string out = "[";
-  for (const std::string& value : key) out.append(out.size() > 1 ? ",\"" : "\"").append(base64_encode(value)).push_back('"');
-  return out + ']';
+// Writes a JSON array of base64 strings, because the values need not be UTF-8.
+inline void write_key(const std::vector<std::string>& key, JsonWriter& json) {
+  json.begin_array();
+  for (const std::string& value : key) json.string(base64_encode(value));
+  json.end_array();
+}
+
+inline void write_keys(const std::vector<std::vector<std::string>>& keys, JsonWriter& json) {
+  json.begin_array();
+  for (const std::vector<std::string>& key : keys) write_key(key, json);
+  json.end_array();
 }
 
 // Returns nothing if an item is not base64.

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/debezium/scan.hpp"
 #include "connectors/lib/debezium/values.hpp"
@@ -72,15 +73,21 @@ Loss append_geometry(Type type, std::string_view text, std::string& out) {
   const std::string_view bytes = stored;
   const bool is_point = type != Type::kMysqlGeometry;
   if (is_point ? bytes.size() != kPointStart.size() + (2 * sizeof(double)) : bytes.size() < kSridBytes) return Loss::kUnrepresentable;
-  out += '{';
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (std::size_t i = 0; is_point && i < 2; ++i) {
     const std::uint64_t bits = little_endian(bytes.substr(kPointStart.size() + (i * sizeof(double)), sizeof(double)));
-    append_real(fmt::to_string(std::bit_cast<double>(bits)), out += i == 0 ? R"("x":)" : R"("y":)");
-    out += ',';
+    append_real(fmt::to_string(std::bit_cast<double>(bits)), json.raw_key(i == 0 ? R"("x")" : R"("y")").next_value());
   }
-  append_base64(bytes.substr(kSridBytes), out += R"("wkb":)");
-  const auto srid = static_cast<std::int32_t>(little_endian(bytes.substr(0, kSridBytes)));
-  out.append(R"(,"srid":)").append(srid == 0 ? "null" : std::to_string(srid)).append(is_point ? "}" : R"(,"extensions":null})");
+  append_base64(bytes.substr(kSridBytes), json.raw_key(R"("wkb")").next_value());
+  json.raw_key(R"("srid")");
+  if (const auto srid = static_cast<std::int32_t>(little_endian(bytes.substr(0, kSridBytes))); srid != 0) {
+    json.number(srid);
+  } else {
+    json.null();
+  }
+  if (!is_point) json.raw_key(R"("extensions")").null();
+  json.end_object();
   return Loss::kNone;
 }
 

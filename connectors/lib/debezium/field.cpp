@@ -1,15 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/debezium/field.hpp"
 
-#include <fmt/format.h>
+#include <utility>
+#include <vector>
 
 #include <sluice/change/table_info.hpp>
-#include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::debezium {
 namespace {
 
-using cdc::json_quote;
+using cdc::json_quote, cdc::json_text;
 
 // Debezium's name-based UUID of cdc::kUnavailableValue.
 constexpr std::string_view kUnavailableUuid = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
@@ -18,33 +19,67 @@ struct Schema {
   std::string_view type;
   std::string_view zero = "0";  // in the database's text format
   std::string name = {};
-  std::string details = {};   // the members after "version"
-  std::string children = {};  // the members after "type"
+  std::string details = "{}";   // an object with the members after "version"
+  std::string children = "{}";  // an object with the members after "type"
   int version = 1;
 
-  // Lacks the closing brace.
-  [[nodiscard]] std::string open(bool optional) const {
-    return fmt::format(R"({{"type":"{}"{},"optional":{}{}{})", type, children, optional,
-                       name.empty() ? "" : fmt::format(R"(,"name":"{}","version":{})", name, version), details);
+  // Begins an object, to which the caller may add members.
+  JsonWriter& begin(bool optional, JsonWriter& json) const {
+    json.begin_object().key("type").string(type).raw_members(children).key("optional").boolean(optional);
+    if (!name.empty()) json.key("name").string(name).key("version").number(version);
+    return json.raw_members(details);
   }
 };
 
+// Schema::children of a struct.
+std::string struct_children(const std::vector<std::string>& fields) {
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().key("fields").begin_array();
+    for (const std::string& field : fields) json.raw(field);
+    json.end_array().end_object();
+  });
+}
+
+// Schema::details of a logical type.
+std::string parameter_details(const std::vector<std::pair<std::string_view, std::string>>& parameters) {
+  return json_text([&](JsonWriter& json) {
+    json.begin_object().key("parameters").begin_object();
+    for (const auto& [name, value] : parameters) json.key(name).string(value);
+    json.end_object().end_object();
+  });
+}
+
+std::string field_schema(const Schema& schema, std::string_view name, bool optional) {
+  return json_text([&](JsonWriter& json) { schema.begin(optional, json).key("field").string(name).end_object(); });
+}
+
 Schema map_schema(bool optional_values) {
   const Schema text{"string"};
-  return {.type = "map",
-          .zero = "",
-          .children = fmt::format(R"(,"keys":{}}},"values":{}}})", text.open(/*optional=*/false), text.open(optional_values))};
+  std::string children = json_text([&](JsonWriter& json) {
+    text.begin(/*optional=*/false, json.begin_object().key("keys")).end_object();
+    text.begin(optional_values, json.key("values")).end_object();
+    json.end_object();
+  });
+  return {.type = "map", .zero = "", .children = std::move(children)};
+}
+
+Schema array_schema(const Schema& item) {
+  std::string children = json_text([&](JsonWriter& json) {
+    item.begin(/*optional=*/true, json.begin_object().key("items")).end_object();
+    json.end_object();
+  });
+  return {.type = "array", .zero = "{}", .children = std::move(children)};
 }
 
 Schema decimal_schema(const Column& column, cdc::DecimalMode mode) {
   if (mode != cdc::DecimalMode::kPrecise) return {mode == cdc::DecimalMode::kDouble ? "double" : "string"};
   if (column.type == Type::kVariableDecimal) {
-    return {"struct", "0", "io.debezium.data.VariableScaleDecimal", R"(,"doc":"Variable scaled decimal")",
-            fmt::format(R"(,"fields":[{},{}])", plain_field("int32", "scale"), plain_field("bytes", "value"))};
+    return {"struct", "0", "io.debezium.data.VariableScaleDecimal", R"({"doc":"Variable scaled decimal"})",
+            struct_children({plain_field("int32", "scale"), plain_field("bytes", "value")})};
   }
-  return {"bytes", "0", "org.apache.kafka.connect.data.Decimal",
-          fmt::format(R"(,"parameters":{{"scale":"{}"{}}})", column.scale,
-                      column.precision == 0 ? "" : fmt::format(R"(,"connect.decimal.precision":"{}")", column.precision))};
+  std::vector<std::pair<std::string_view, std::string>> parameters{{"scale", std::to_string(column.scale)}};
+  if (column.precision != 0) parameters.emplace_back("connect.decimal.precision", std::to_string(column.precision));
+  return {"bytes", "0", "org.apache.kafka.connect.data.Decimal", parameter_details(parameters)};
 }
 
 Schema temporal_schema(const Column& column, cdc::TimeMode mode, const std::string& name) {
@@ -56,18 +91,14 @@ Schema temporal_schema(const Column& column, cdc::TimeMode mode, const std::stri
 }
 
 Schema geometry_schema(bool is_point) {
-  const std::string shared = plain_field("bytes", "wkb", is_point) + ',' + plain_field("int32", "srid", /*optional=*/true);
+  const std::string wkb = plain_field("bytes", "wkb", is_point);
+  const std::string srid = plain_field("int32", "srid", /*optional=*/true);
   if (is_point) {
-    return {"struct", "(0,0)", "io.debezium.data.geometry.Point", R"json(,"doc":"Geometry (POINT)")json",
-            fmt::format(R"(,"fields":[{},{},{}])", plain_field("double", "x"), plain_field("double", "y"), shared)};
+    return {"struct", "(0,0)", "io.debezium.data.geometry.Point", R"json({"doc":"Geometry (POINT)"})json",
+            struct_children({plain_field("double", "x"), plain_field("double", "y"), wkb, srid})};
   }
-  const std::string extensions = map_schema(/*optional_values=*/false).open(/*optional=*/true);
-  return {"struct",
-          "(0,0)",
-          "io.debezium.data.geometry.Geometry",
-          R"(,"doc":"Geometry")",
-          fmt::format(R"(,"fields":[{},{},"field":"extensions"}}])", shared, extensions),
-          2};
+  const std::string extensions = field_schema(map_schema(/*optional_values=*/false), "extensions", /*optional=*/true);
+  return {"struct", "(0,0)", "io.debezium.data.geometry.Geometry", R"({"doc":"Geometry"})", struct_children({wkb, srid, extensions}), 2};
 }
 
 Schema scalar_schema(const Column& column, const Settings& settings) {
@@ -99,7 +130,7 @@ Schema scalar_schema(const Column& column, const Settings& settings) {
     case Type::kBits:
     case Type::kVaryingBits:
     case Type::kPaddedBits:
-      return {"bytes", "", "io.debezium.data.Bits", fmt::format(R"(,"parameters":{{"length":"{}"}})", column.precision)};
+      return {"bytes", "", "io.debezium.data.Bits", parameter_details({{"length", std::to_string(column.precision)}})};
     case Type::kDate:
       return temporal_schema(column, settings.times, "Date");
     case Type::kTime:
@@ -123,7 +154,7 @@ Schema scalar_schema(const Column& column, const Settings& settings) {
     case Type::kUuid:
       return {"string", "", "io.debezium.data.Uuid"};
     default:
-      return {"string", "", name, column.labels ? fmt::format(R"(,"parameters":{{"allowed":{}}})", json_quote(*column.labels)) : ""};
+      return {"string", "", name, column.labels ? parameter_details({{"allowed", *column.labels}}) : "{}"};
   }
 }
 
@@ -150,24 +181,26 @@ std::string placeholder_json(const Column& column, const Settings& settings, con
   } else if (column.type == Type::kBytes) {
     append_base64(cdc::kUnavailableValue, out);
   } else if (column.is_array && (scalar.type.starts_with("int") || scalar.type == "float" || scalar.type == "double")) {
-    for (const char c : cdc::kUnavailableValue) sql::append_item(out, std::to_string(c), ",");
+    return json_text([](JsonWriter& json) { cdc::write_numbers(cdc::kUnavailableValue, json); });
   }
-  return column.is_array && !out.empty() ? '[' + out + ']' : out;
+  if (!column.is_array || out.empty()) return out;
+  return json_text([&](JsonWriter& json) { json.begin_array().raw(out).end_array(); });
 }
 
 }  // namespace
 
 std::string plain_field(std::string_view type, std::string_view name, bool optional) {
-  return fmt::format(R"({},"field":"{}"}})", Schema{type}.open(optional), name);
+  return field_schema(Schema{type}, name, optional);
 }
 
-Field::Field(Column described, const Settings& settings) : column(std::move(described)), label(json_quote(column.name) + ':') {
+Field::Field(Column described, const Settings& settings) : column(std::move(described)) {
   const Schema scalar = scalar_schema(column, settings);
-  const Schema whole =
-      column.is_array ? Schema{.type = "array", .zero = "{}", .children = R"(,"items":)" + scalar.open(/*optional=*/true) + '}'} : scalar;
+  const Schema whole = column.is_array ? array_schema(scalar) : scalar;
   stand_in = default_json(column, settings, scalar);
-  schema = fmt::format(R"({}{}{},"field":{}}})", whole.open(column.nullable), stand_in.empty() ? "" : R"(,"default":)", stand_in,
-                       json_quote(column.name));
+  JsonWriter json(schema, JsonWriter::Text::kUnchecked);
+  whole.begin(column.nullable, json);
+  if (!stand_in.empty()) json.key("default").raw(stand_in);
+  json.key("field").string(column.name).end_object();
   placeholder = placeholder_json(column, settings, scalar);
   if (column.nullable && (stand_in.empty() || !settings.replace_null_with_default)) stand_in = "null";
   if (!stand_in.empty()) return;

@@ -11,7 +11,6 @@ struct Field {
   Field(Column described, const Settings& settings);
 
   Column column;
-  std::string label;  // "name":
   std::string schema;
   std::string stand_in;     // for NULL or an unknown value: null, the default or zero
   std::string placeholder;  // for an unchanged TOAST value; empty if the type cannot hold one

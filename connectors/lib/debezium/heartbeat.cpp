@@ -5,6 +5,7 @@
 
 #include <sluice/change/table_info.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/debezium/field.hpp"
 
 namespace sluice::debezium {
@@ -19,11 +20,16 @@ struct HeartbeatPart {
 };
 
 std::string heartbeat_json(const HeartbeatPart& part, std::string_view value, bool with_schema) {
-  std::string payload = fmt::format(R"({{"{}":{}}})", part.field, value);
-  if (!with_schema) return payload;
-  return fmt::format(
-      R"({{"schema":{{"type":"struct","fields":[{}],"optional":false,"name":"io.debezium.connector.common.{}","version":1}},"payload":{}}})",
-      plain_field(part.type, part.field), part.schema_name, payload);
+  return cdc::json_text([&](JsonWriter& json) {
+    if (with_schema) {
+      json.begin_object().key("schema").begin_object().key("type").string("struct");
+      json.key("fields").begin_array().raw(plain_field(part.type, part.field)).end_array().key("optional").boolean(false);
+      json.key("name").string(fmt::format("io.debezium.connector.common.{}", part.schema_name)).key("version").number(1);
+      json.end_object().key("payload");
+    }
+    json.begin_object().key(part.field).raw(value).end_object();
+    if (with_schema) json.end_object();
+  });
 }
 
 }  // namespace

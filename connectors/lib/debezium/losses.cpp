@@ -110,11 +110,11 @@ void Losses::show(const cdc::CaptureSettings& settings, const TableId& table, st
   }
 }
 
-std::string Losses::encode() const {
-  std::string members;
-  for (const auto& [column, loss] : by_column_)
-    sql::append_item(members, fmt::format("{}:{}", cdc::json_quote(column), static_cast<int>(loss)), ",");
-  return members.empty() ? "" : fmt::format(R"(,"losses":{{{}}})", members);
+void Losses::write_member(JsonWriter& json) const {
+  if (by_column_.empty()) return;
+  json.key("losses").begin_object();
+  for (const auto& [column, loss] : by_column_) json.key(column).number(static_cast<int>(loss));
+  json.end_object();
 }
 
 Losses Losses::decode(JsonValue table_state) {

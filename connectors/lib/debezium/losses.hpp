@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/cdc/capture_settings.hpp"
 #include "connectors/lib/cdc/status_board.hpp"
@@ -43,8 +44,8 @@ class Losses {
   void show(const cdc::CaptureSettings& settings, const TableId& table, std::string_view command,
             cdc::StatusBoard::Conditions& conditions) const;
 
-  // The member ,"losses":{...} of the table's state, or nothing.
-  [[nodiscard]] std::string encode() const;
+  // Writes the member "losses" of the table's state, if there is a loss.
+  void write_member(JsonWriter& json) const;
   [[nodiscard]] static Losses decode(JsonValue table_state);
 
  private:

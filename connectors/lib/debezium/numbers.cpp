@@ -8,6 +8,7 @@
 
 #include <sluice/values/numbers.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/debezium/scan.hpp"
 #include "connectors/lib/debezium/values.hpp"
 
@@ -112,9 +113,14 @@ Loss append_decimal(const Column& column, cdc::DecimalMode mode, std::string_vie
   }
   number.rescale(column.scale);
   if (!is_variable && number.scale != column.scale) return Loss::kUnrepresentable;
-  if (is_variable) fmt::format_to(std::back_inserter(out), R"({{"scale":{},"value":)", number.scale);
-  append_base64(number.bytes(), out);
-  if (is_variable) out += '}';
+  if (is_variable) {
+    JsonWriter json(out, JsonWriter::Text::kUnchecked);
+    cdc::write_number(R"("scale")", number.scale, json.begin_object());
+    append_base64(number.bytes(), json.raw_key(R"("value")").next_value());
+    json.end_object();
+  } else {
+    append_base64(number.bytes(), out);
+  }
   return Loss::kNone;
 }
 

@@ -7,6 +7,7 @@
 
 #include <sluice/change/table_info.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::debezium {
@@ -97,11 +98,9 @@ TopicSignals TopicSignals::parse(const cdc::CaptureSettings& settings, std::stri
 }
 
 std::string TopicSignals::response(const cdc::CaptureSettings& settings, std::string_view cursor) {
-  return fmt::format(R"({{"topic":{},"cursor":{}}})", cdc::json_quote(settings.debezium.signal_topic), cdc::json_quote(cursor));
-}
-
-std::string encode_signal_cursor(std::string_view cursor) {
-  return cursor.empty() ? "" : R"(,"signal_cursor":)" + cdc::json_quote(cursor);
+  return cdc::json_text([&](JsonWriter& json) {
+    json.begin_object().key("topic").string(settings.debezium.signal_topic).key("cursor").string(cursor).end_object();
+  });
 }
 
 }  // namespace sluice::debezium

@@ -39,7 +39,4 @@ struct TopicSignals {
   [[nodiscard]] static std::string response(const cdc::CaptureSettings& settings, std::string_view cursor);
 };
 
-// The member ,"signal_cursor":... of a source's state, or nothing.
-[[nodiscard]] std::string encode_signal_cursor(std::string_view cursor);
-
 }  // namespace sluice::debezium

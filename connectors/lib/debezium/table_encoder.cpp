@@ -2,12 +2,12 @@
 #include "connectors/lib/debezium/table_encoder.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/topic_name.hpp>
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/debezium/name_filter.hpp"
-#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 // Starts with the release of Debezium that tests/servers/debezium compares with.
 constexpr std::string_view kFormatVersion = "3.7.1.Sluice";
 constexpr std::size_t kTypicalPayloadBytes = 960;
-constexpr std::size_t kTypicalKeyBytes = 64;
+constexpr std::size_t kTypicalKeyBytes = 96;
 
 bool starts_surrogate_pair(char c) {
   return static_cast<std::uint8_t>(c) >= 0xF0;
@@ -61,39 +61,69 @@ std::string with_java_escapes(std::string_view json) {
   return out;
 }
 
-std::string plain_fields(std::span<const SourceField> fields) {
-  std::string out;
-  for (const SourceField& field : fields) sql::append_item(out, plain_field(field.type, field.name, field.optional), ",");
-  return out;
+void write_plain_fields(std::span<const SourceField> fields, JsonWriter& json) {
+  for (const SourceField& field : fields) json.raw(plain_field(field.type, field.name, field.optional));
 }
 
-// The envelope's fields after the rows.
-std::string metadata_fields(const Table& table) {
+void write_snapshot_field(JsonWriter& json) {
+  json.begin_object().key("type").string("string").key("optional").boolean(true).key("name").string("io.debezium.data.Enum");
+  json.key("version").number(1).key("parameters").begin_object();
+  json.key("allowed").string("true,first,first_in_data_collection,last_in_data_collection,last,false,incremental").end_object();
+  json.key("default").string("false").key("field").string("snapshot").end_object();
+}
+
+// Writes the envelope's fields after the rows.
+void write_metadata_fields(const Table& table, JsonWriter& json) {
   constexpr auto kFirst =
       std::to_array<SourceField>({{"string", "version"}, {"string", "connector"}, {"string", "name"}, {"int64", "ts_ms"}});
   constexpr auto kPlace = std::to_array<SourceField>({{"string", "db"}, {"string", "sequence", true}});
   constexpr auto kTimes = std::to_array<SourceField>({{"int64", "ts_ms", true}, {"int64", "ts_us", true}, {"int64", "ts_ns", true}});
   constexpr auto kBlock = std::to_array<SourceField>({{"string", "id"}, {"int64", "total_order"}, {"int64", "data_collection_order"}});
-  constexpr std::string_view kSnapshotField =
-      R"({"type":"string","optional":true,"name":"io.debezium.data.Enum","version":1,"parameters":{"allowed":)"
-      R"("true,first,first_in_data_collection,last_in_data_collection,last,false,incremental"},"default":"false","field":"snapshot"})";
-  return fmt::format(
-      R"({{"type":"struct","fields":[{},{},{},{},{}],"optional":false,"name":"io.debezium.connector.{}.Source","version":1,)"
-      R"("field":"source"}},{{"type":"struct","fields":[{}],"optional":true,"name":"event.block","version":1,"field":"transaction"}},{},{})",
-      plain_fields(kFirst), kSnapshotField, plain_fields(kPlace), plain_fields(std::span(kTimes).subspan(1)),
-      plain_fields(table.source_fields), table.connector, plain_fields(kBlock), plain_field("string", "op"), plain_fields(kTimes));
+  json.begin_object().key("type").string("struct").key("fields").begin_array();
+  write_plain_fields(kFirst, json);
+  write_snapshot_field(json);
+  write_plain_fields(kPlace, json);
+  write_plain_fields(std::span(kTimes).subspan(1), json);
+  write_plain_fields(table.source_fields, json);
+  json.end_array().key("optional").boolean(false).key("name").string(fmt::format("io.debezium.connector.{}.Source", table.connector));
+  json.key("version").number(1).key("field").string("source").end_object();
+
+  json.begin_object().key("type").string("struct").key("fields").begin_array();
+  write_plain_fields(kBlock, json);
+  json.end_array().key("optional").boolean(true).key("name").string("event.block");
+  json.key("version").number(1).key("field").string("transaction").end_object();
+
+  json.raw(plain_field("string", "op"));
+  write_plain_fields(kTimes, json);
 }
 
+std::string source_start(std::string_view connector, std::string_view name) {
+  return cdc::json_text([&](JsonWriter& json) {
+    json.begin_object().key("version").string(kFormatVersion).key("connector").string(connector).key("name").string(name).end_object();
+  });
+}
+
+// An object with the one member "snapshot".
 std::string_view snapshot_member(const cdc::Change& change) {
-  if (!change.is_snapshot) return R"(,"snapshot":"false")";
-  if (change.last_row == cdc::LastRow::kNo) return R"(,"snapshot":"true")";
-  return change.last_row == cdc::LastRow::kOfTable ? R"(,"snapshot":"last_in_data_collection")" : R"(,"snapshot":"last")";
+  if (!change.is_snapshot) return R"({"snapshot":"false"})";
+  if (change.last_row == cdc::LastRow::kNo) return R"({"snapshot":"true"})";
+  return change.last_row == cdc::LastRow::kOfTable ? R"({"snapshot":"last_in_data_collection"})" : R"({"snapshot":"last"})";
 }
 
-void append_fine_times(std::int64_t us, std::string& out) {
-  cdc::append_number(out, R"(,"ts_us":)", us);
-  cdc::append_number(out, R"(,"ts_ns":)", us);
-  if (us != 0) out += "000";
+std::string position_header(std::string_view generation, const cdc::Change& change) {
+  constexpr std::size_t kNumberBytesMax = 21;
+  std::string out;
+  out.reserve(generation.size() + (2 * kNumberBytesMax));
+  out += generation;
+  for (const std::int64_t number : {change.commit, change.index}) cdc::append_number(number, out += ' ');
+  return out;
+}
+
+void write_fine_times(std::int64_t us, JsonWriter& json) {
+  const fmt::format_int digits(us);
+  const std::string_view number(digits.data(), digits.size());
+  json.raw_key(R"("ts_us")").raw(number);
+  json.raw_key(R"("ts_ns")").next_value().append(number).append(us == 0 ? "" : "000");
 }
 
 }  // namespace
@@ -109,9 +139,8 @@ TableEncoder::TableEncoder(const cdc::CaptureSettings& settings, Table table, On
       table_(std::move(table)),
       on_loss_(std::move(on_loss)),
       schema_name_(adjusted_schema_name(settings.topic_prefix + '.' + qualified_name(table_.id), settings_.schema_names)),
-      source_start_(fmt::format(R"(,"source":{{"version":"{}","connector":"{}","name":"{}","ts_ms":)", kFormatVersion, table_.connector,
-                                settings.topic_prefix)),
-      source_database_(fmt::format(R"(,"db":{},"sequence":)", cdc::json_quote(table_.database))) {
+      source_start_(source_start(table_.connector, settings.topic_prefix)),
+      quoted_database_(cdc::json_quote(table_.database)) {
   const auto filter = settings_.filters_columns() ? std::optional(NameFilter(settings_)) : std::nullopt;
   for (const Column& column : table_.columns) {
     if (!filter || filter->selects_column(table_.id.schema, table_.id.name, column.name)) row_.push_back(fields_.size());
@@ -120,22 +149,32 @@ TableEncoder::TableEncoder(const cdc::CaptureSettings& settings, Table table, On
     fields_.emplace_back(is_text ? Column{.name = column.name, .nullable = column.nullable} : column, settings_);
   }
   std::ranges::sort(key_, {}, [this](std::size_t i) { return std::pair(table_.columns[i].key_position, i); });
+  key_template_ = cdc::ObjectTemplate(table_.columns, key_);
+  row_template_ = cdc::ObjectTemplate(table_.columns, row_);
   write_schemas();
+}
+
+JsonWriter& TableEncoder::begin_struct(const std::vector<std::size_t>& fields, bool optional, std::string_view name_suffix,
+                                       JsonWriter& json) const {
+  json.begin_object().key("type").string("struct").key("fields").begin_array();
+  for (const std::size_t i : fields) json.raw(fields_[i].schema);
+  return json.end_array().key("optional").boolean(optional).key("name").string(fmt::format("{}.{}", schema_name_, name_suffix));
 }
 
 void TableEncoder::write_schemas() {
   if (!settings_.schemas) return;
-  std::string list;
-  for (const std::size_t i : key_) sql::append_item(list, fields_[i].schema, ",");
-  key_start_ = with_java_escapes(
-      fmt::format(R"({{"schema":{{"type":"struct","fields":[{}],"optional":false,"name":"{}.Key"}},"payload":)", list, schema_name_));
-  list.clear();
-  for (const std::size_t i : row_) sql::append_item(list, fields_[i].schema, ",");
-  const std::string row = fmt::format(R"("type":"struct","fields":[{}],"optional":true,"name":"{}.Value")", list, schema_name_);
-  value_start_ = std::make_shared<const std::string>(
-      fmt::format(R"({{"schema":{{"type":"struct","fields":[{{{0},"field":"before"}},{{{0},"field":"after"}},{1}],)"
-                  R"("optional":false,"name":"{2}.Envelope","version":2}},"payload":)",
-                  row, metadata_fields(table_), schema_name_));
+  key_schema_ =
+      with_java_escapes(cdc::json_text([this](JsonWriter& json) { begin_struct(key_, /*optional=*/false, "Key", json).end_object(); }));
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("schema").begin_object().key("type").string("struct").key("fields").begin_array();
+  for (const std::string_view field : {"before", "after"})
+    begin_struct(row_, /*optional=*/true, "Value", json).key("field").string(field).end_object();
+  write_metadata_fields(table_, json);
+  json.end_array().key("optional").boolean(false).key("name").string(schema_name_ + ".Envelope").key("version").number(2).end_object();
+  value_start_ = std::make_shared<const std::string>(std::exchange(json.key("payload").next_value(), {}));
+  json.end_object();
+  value_end_ = text;
 }
 
 // The catalog can be ahead of the stream, and show a NOT NULL constraint that the row precedes.
@@ -149,8 +188,7 @@ void TableEncoder::allow_nulls(const cdc::Tuple& row) {
 }
 
 Loss TableEncoder::append_cell(const Field& field, const cdc::Cell& cell, std::string& out) const {
-  if (out.back() != '{') out += ',';
-  const std::size_t start = out.append(field.label).size();
+  const std::size_t start = out.size();
   Loss loss = Loss::kNone;
   if (cell.kind == cdc::Cell::Kind::kText) {
     loss = append_value(field.column, settings_, cell.text, out);
@@ -164,45 +202,51 @@ Loss TableEncoder::append_cell(const Field& field, const cdc::Cell& cell, std::s
   return loss;
 }
 
-void TableEncoder::append_row(const cdc::Tuple* row, bool is_new, std::string& out) const {
+void TableEncoder::write_row(const cdc::Tuple* row, bool is_new, JsonWriter& json) const {
   if (row == nullptr) {
-    out += "null";
+    json.null();
     return;
   }
-  out += '{';
-  for (const std::size_t i : row_) {
+  std::string& out = json.next_value();
+  const auto append_one = [&](std::size_t i) {
     const Loss loss = append_cell(fields_[i], row->at(i), out);
     if (loss != Loss::kNone && is_new) on_loss_(fields_[i].column.name, loss);
-  }
-  out += '}';
+  };
+  row_template_.append(append_one, out);
 }
 
 std::string TableEncoder::key(const cdc::Tuple& row) const {
   std::string out;
-  out.reserve(key_start_.size() + kTypicalKeyBytes);
-  out.append(key_start_).push_back('{');
-  for (const std::size_t i : key_) append_cell(fields_[i], row.at(i), out);
-  out += settings_.schemas ? "}}" : "}";
-  const std::string_view values = std::string_view(out).substr(key_start_.size());
+  out.reserve(key_schema_.size() + kTypicalKeyBytes);
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  if (settings_.schemas) json.begin_object().raw_key(R"("schema")").raw(key_schema_).raw_key(R"("payload")");
+  const std::size_t start = json.next_value().size();
+  key_template_.append([&](std::size_t i) { append_cell(fields_[i], row.at(i), out); }, out);
+  const std::string_view values = std::string_view(out).substr(start);
   if (std::ranges::any_of(values, [](char c) { return c == '\\' || starts_surrogate_pair(c); }))
-    out = key_start_ + with_java_escapes(values);
+    out.replace(start, values.size(), with_java_escapes(values));
+  if (settings_.schemas) json.end_object();
   return out;
 }
 
 // Kafka Connect's default header converter writes no schema, and writes a decimal as a number.
 std::string TableEncoder::key_header(const cdc::Tuple& row) const {
-  std::string out = "{";
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (const std::size_t i : key_) {
+    json.key(fields_[i].column.name);
     const Type type = fields_[i].column.type;
     const bool is_decimal = (type == Type::kDecimal && settings_.decimals == cdc::DecimalMode::kPrecise) ||
                             (type == Type::kUnsigned64 && settings_.unsigned_bigints == cdc::UnsignedMode::kPrecise);
     if (is_decimal && !fields_[i].column.is_array && !row.at(i).text.empty() && row[i].text != "NaN") {
-      out.append(out.size() > 1 ? "," : "").append(fields_[i].label).append(row[i].text);
+      json.raw(row[i].text);
     } else {
-      append_cell(fields_[i], row.at(i), out);
+      append_cell(fields_[i], row.at(i), json.next_value());
     }
   }
-  return out + '}';
+  json.end_object();
+  return out;
 }
 
 cdc::Event TableEncoder::event(const cdc::Change& change) {
@@ -211,19 +255,28 @@ cdc::Event TableEncoder::event(const cdc::Change& change) {
   if (rows.after != nullptr) allow_nulls(*rows.after);
   std::string out;
   out.reserve(kTypicalPayloadBytes);
-  append_row(rows.before, /*is_new=*/false, out += R"({"before":)");
-  append_row(rows.after, /*is_new=*/true, out += R"(,"after":)");
-  cdc::append_number(out, source_start_, change.time_us / 1000);
-  out.append(snapshot_member(change)).append(source_database_).append(change.sequence);
-  append_fine_times(change.time_us, out);
-  out.append(change.source).append(R"(},"transaction":null,"op":")").push_back(change.op);
-  cdc::append_number(out, R"(","ts_ms":)", change.now_us / 1000);
-  append_fine_times(change.now_us, out);
-  out += settings_.schemas ? "}}" : "}";
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  write_row(rows.before, /*is_new=*/false, json.begin_object().raw_key(R"("before")"));
+  write_row(rows.after, /*is_new=*/true, json.raw_key(R"("after")"));
+  json.raw_key(R"("source")").begin_object().raw_members(source_start_);
+  cdc::write_number(R"("ts_ms")", change.time_us / 1000, json);
+  json.raw_members(snapshot_member(change)).raw_key(R"("db")").raw(quoted_database_).raw_key(R"("sequence")");
+  if (change.sequence.empty()) {
+    json.null();
+  } else {
+    json.string(change.sequence);
+  }
+  write_fine_times(change.time_us, json);
+  json.raw_members(change.source).end_object().raw_members(R"({"transaction":null})");
+  cdc::write_op(change, json);
+  cdc::write_number(R"("ts_ms")", change.now_us / 1000, json);
+  write_fine_times(change.now_us, json);
+  json.end_object();
+  out += value_end_;
 
   cdc::Event record{.prefix = value_start_, .payload = std::move(out), .timestamp_us = change.time_us};
   if (const cdc::Tuple* row = rows.after != nullptr ? rows.after : rows.before; row != nullptr && !key_.empty()) record.key = key(*row);
-  record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
+  record.headers.emplace_back(cdc::kPositionHeader, position_header(table_.generation, change));
   return record;
 }
 

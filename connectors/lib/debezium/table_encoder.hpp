@@ -6,6 +6,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include "connectors/lib/cdc/envelope.hpp"
+#include "connectors/lib/cdc/object_template.hpp"
 #include "connectors/lib/debezium/field.hpp"
 #include "connectors/lib/debezium/losses.hpp"
 
@@ -43,21 +44,27 @@ class TableEncoder final : public cdc::Encoder {
  private:
   void write_schemas();
   void allow_nulls(const cdc::Tuple& row);
+  // Begins the schema of a struct of those `fields_`. The caller may add members.
+  JsonWriter& begin_struct(const std::vector<std::size_t>& fields, bool optional, std::string_view name_suffix, JsonWriter& json) const;
   Loss append_cell(const Field& field, const cdc::Cell& cell, std::string& out) const;
-  void append_row(const cdc::Tuple* row, bool is_new, std::string& out) const;
+  void write_row(const cdc::Tuple* row, bool is_new, JsonWriter& json) const;
   [[nodiscard]] std::string key(const cdc::Tuple& row) const;
 
   const Settings& settings_;
   const Table table_;
   const OnLoss on_loss_;
   const std::string schema_name_;
-  const std::string source_start_;
-  const std::string source_database_;
+  const std::string source_start_;  // an object with the first members of "source"
+  const std::string quoted_database_;
   std::vector<Field> fields_;
-  std::vector<std::size_t> key_;                    // positions in `fields_`
-  std::vector<std::size_t> row_;                    // those that the column lists select
-  std::string key_start_;                           // empty without schemas
-  std::shared_ptr<const std::string> value_start_;  // null without schemas
+  std::vector<std::size_t> key_;  // positions in `fields_`
+  std::vector<std::size_t> row_;  // those that the column lists select
+  cdc::ObjectTemplate key_template_;
+  cdc::ObjectTemplate row_template_;
+  std::string key_schema_;
+  // The text before and after each event's "payload". Events share the start. Null and empty without schemas.
+  std::shared_ptr<const std::string> value_start_;
+  std::string value_end_;
 };
 
 }  // namespace sluice::debezium

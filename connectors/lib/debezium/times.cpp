@@ -88,7 +88,7 @@ Loss append_time(const Column& column, TimeMode mode, std::string_view text, std
     append_clock(*offset == 0 ? *local : (*local - (*offset % kDayUs) + kDayUs) % kDayUs, 0, out += '"');
     out += "Z\"";
   } else {
-    cdc::append_number(out, "", counts_milliseconds(column, mode) ? *local / 1000 : *local);
+    cdc::append_number(counts_milliseconds(column, mode) ? *local / 1000 : *local, out);
   }
   return *offset == 0 ? Loss::kNone : Loss::kZoneOffset;
 }
@@ -114,7 +114,7 @@ Loss append_timestamp(const Column& column, TimeMode mode, std::string_view text
   if (column.type == Type::kDate) unit = kDayUs;
   std::int64_t count = us_of_day / unit;
   if (!add_product(count, epoch_day, kDayUs / unit)) return Loss::kUnrepresentable;
-  cdc::append_number(out, "", count);
+  cdc::append_number(count, out);
   return Loss::kNone;
 }
 
@@ -144,7 +144,7 @@ Loss append_interval(cdc::IntervalMode mode, std::string_view text, std::string&
     return Loss::kNone;
   }
   if (!add_product(us, days, kDayUs) || !add_product(us, (years * 12) + months, kMonthUs)) return Loss::kUnrepresentable;
-  cdc::append_number(out, "", us);
+  cdc::append_number(us, out);
   return years == 0 && months == 0 ? Loss::kNone : Loss::kMonths;
 }
 

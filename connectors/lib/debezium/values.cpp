@@ -21,19 +21,20 @@ std::optional<std::string> take_item(std::string_view& text) {
 }
 
 Loss append_hstore(cdc::HstoreMode mode, std::string_view text, std::string& out) {
-  std::string object = "{";
+  std::string object;
+  JsonWriter json(object, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   while (!text.empty()) {
-    if (object.size() > 1) object += ',';
-    append_json_string(take_item(text).value_or(""), object);
+    json.key(take_item(text).value_or(""));
     if (!take(text, "=>")) return Loss::kUnrepresentable;
     if (const auto value = take_item(text)) {
-      append_json_string(*value, object += ':');
+      json.string(*value);
     } else {
-      object += ":null";
+      json.null();
     }
     take(text, ", ");
   }
-  object += '}';
+  json.end_object();
   if (mode == cdc::HstoreMode::kMap) {
     out += object;
   } else {
@@ -59,7 +60,7 @@ template <typename T>
 Loss append_integer(std::string_view text, std::string& out) {
   T value = 0;
   if (!take_number(text, value) || !text.empty()) return Loss::kUnrepresentable;
-  cdc::append_number(out, "", static_cast<std::int64_t>(value));
+  cdc::append_number(static_cast<std::int64_t>(value), out);
   return std::in_range<std::int64_t>(value) ? Loss::kNone : Loss::kOverflow;
 }
 
@@ -136,19 +137,19 @@ Loss append_value(const Column& column, const Settings& settings, std::string_vi
   if (scanner.next() != Token::kOpen) return Loss::kArrayShape;
   Loss loss = scanner.has_bounds() ? Loss::kArrayShape : Loss::kNone;
   const std::size_t array_start = out.size();
-  out += '[';
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_array();
   std::string buffer;
   for (Token token = scanner.next(); token != Token::kClose; token = scanner.next()) {
     if (token != Token::kItem && token != Token::kNull) {
       out.resize(array_start);
       return Loss::kArrayShape;
     }
-    if (out.size() > array_start + 1) out += ',';
-    const std::size_t start = out.size();
+    const std::size_t start = json.next_value().size();
     if (token == Token::kItem) loss = std::max(loss, append_one(scanner.item(buffer)));
     if (out.size() == start) out += "null";
   }
-  out += ']';
+  json.end_array();
   return loss;
 }
 

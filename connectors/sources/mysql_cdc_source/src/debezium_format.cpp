@@ -106,18 +106,23 @@ std::shared_ptr<cdc::Encoder> debezium_encoder(const CaptureParts& parts, const 
       std::bind_front(note_loss, std::ref(state), table.name));
 }
 
-void append_debezium_source(const Stamp& stamp, const Bookmark& last, std::string& out) {
+void write_debezium_source(const Stamp& stamp, const Bookmark& last, JsonWriter& json) {
   const bool is_snapshot = stamp.file.empty();
-  cdc::append_number(out, R"(,"server_id":)", stamp.server_id);
+  cdc::write_number(R"("server_id")", stamp.server_id, json);
   if (stamp.gtid.empty()) {
-    out += R"(,"gtid":null)";
+    json.raw_members(R"({"gtid":null})");
   } else {
-    append_json_string(stamp.gtid, out += R"(,"gtid":)");
+    json.raw_key(R"("gtid")").string(stamp.gtid);
   }
-  append_json_string(is_snapshot ? last.file : stamp.file, out += R"(,"file":)");
-  cdc::append_number(out, R"(,"pos":)", is_snapshot ? last.offset : stamp.offset);
-  cdc::append_number(out, R"(,"row":)", stamp.row);
-  out.append(R"(,"thread":)").append(stamp.thread == 0 ? "null" : fmt::format_int(stamp.thread).c_str()).append(R"(,"query":null)");
+  json.raw_key(R"("file")").string(is_snapshot ? last.file : stamp.file);
+  cdc::write_number(R"("pos")", is_snapshot ? last.offset : stamp.offset, json);
+  cdc::write_number(R"("row")", stamp.row, json);
+  if (stamp.thread == 0) {
+    json.raw_members(R"({"thread":null})");
+  } else {
+    cdc::write_number(R"("thread")", stamp.thread, json);
+  }
+  json.raw_members(R"({"query":null})");
 }
 
 void note_dropped(const CaptureParts& parts, const TableName& table) {

@@ -7,8 +7,8 @@
 namespace sluice::mysql_cdc {
 
 [[nodiscard]] std::shared_ptr<cdc::Encoder> debezium_encoder(const CaptureParts& parts, const Layout& table);
-// Appends the members of "source" that follow "table". A snapshot row has the position `last`.
-void append_debezium_source(const Stamp& stamp, const Bookmark& last, std::string& out);
+// Writes the members of "source" that follow "table". A snapshot row has the position `last`.
+void write_debezium_source(const Stamp& stamp, const Bookmark& last, JsonWriter& json);
 
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss);
 // Consumers keep the rows of a table that is no longer captured under this name, until a snapshot begins with a truncate event.

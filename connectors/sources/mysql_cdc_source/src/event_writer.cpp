@@ -22,11 +22,10 @@ std::string publication_of(const Server& server, const TableName& name) {
   return databases;
 }
 
-std::string source_names(const Context& context, const Selection& selection, const TableName& name) {
-  const std::string schema = selection.schema(name);
-  return fmt::format(R"("connector":"mysql","name":{},"db":{}{},"table":{})", cdc::json_quote(context.connector_key()),
-                     cdc::json_quote(name.database), schema.empty() ? "" : R"(,"schema":)" + cdc::json_quote(schema),
-                     cdc::json_quote(name.table));
+void write_source_names(const Context& context, const Selection& selection, const TableName& name, JsonWriter& json) {
+  json.key("connector").string("mysql").key("name").string(context.connector_key()).key("db").string(name.database);
+  if (const std::string schema = selection.schema(name); !schema.empty()) json.key("schema").string(schema);
+  json.key("table").string(name.table);
 }
 
 // The text is checked because the server accepts surrogates in UTF-8.
@@ -43,8 +42,15 @@ EventWriter::EventWriter(const CaptureParts& parts)
 cdc::EventTable& EventWriter::events_of(Layout& table) {
   if (table.events) return *table.events;
   const TableName& name = table.name;
-  std::string source = parts_.settings.is_debezium() ? fmt::format(R"(,"table":{})", cdc::json_quote(name.table))
-                                                     : source_names(parts_.context, parts_.selection, name);
+  std::string source = cdc::json_text([&](JsonWriter& json) {
+    json.begin_object();
+    if (parts_.settings.is_debezium()) {
+      json.key("table").string(name.table);
+    } else {
+      write_source_names(parts_.context, parts_.selection, name, json);
+    }
+    json.end_object();
+  });
   table.events = std::make_shared<cdc::EventTable>(cdc::EventTable{.rows = table.row_format(),
                                                                    .topic = topic(name),
                                                                    .label = debezium::TableId{name.database, name.table}.label(),
@@ -84,20 +90,23 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
 cdc::Change EventWriter::change_of(Layout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
   cdc::EventTable& events = events_of(table);
   const bool is_snapshot = stamp.file.empty();
-  source_ = events.source;
+  source_.clear();
+  JsonWriter json(source_, JsonWriter::Text::kUnchecked);
+  json.begin_object().raw_members(events.source);
   if (parts_.settings.is_debezium()) {
     if (!events.debezium) events.debezium = debezium_encoder(parts_, table);
-    append_debezium_source(stamp, state_.position->last, source_);
+    write_debezium_source(stamp, state_.position->last, json);
   } else {
     if (is_snapshot) {
-      source_ += R"(,"snapshot":"true","gtid":null)";
+      json.raw_members(R"({"snapshot":"true","gtid":null})");
     } else if (stamp.gtid.empty()) {
-      source_ += R"(,"snapshot":"false","gtid":null)";
+      json.raw_members(R"({"snapshot":"false","gtid":null})");
     } else {
-      source_.append(R"(,"snapshot":"false","gtid":")").append(stamp.gtid).push_back('"');
+      json.raw_members(R"({"snapshot":"false"})").raw_key(R"("gtid")").string(stamp.gtid);
     }
-    cdc::append_number(source_, R"(,"ts_ms":)", stamp.time_us / 1000);
+    cdc::write_number(R"("ts_ms")", stamp.time_us / 1000, json);
   }
+  json.end_object();
   return {.op = op,
           .rows = rows,
           .is_snapshot = is_snapshot,

@@ -27,8 +27,8 @@ struct Stamp {
 [[nodiscard]] std::string topic_of(const Settings& settings, const TableName& name);
 // The value of cdc::TableInfo::publication.
 [[nodiscard]] std::string publication_of(const Server& server, const TableName& name);
-// The members with which "source" begins in Sluice's own envelope.
-[[nodiscard]] std::string source_names(const Context& context, const Selection& selection, const TableName& name);
+// Writes the members with which "source" begins in Sluice's own envelope.
+void write_source_names(const Context& context, const Selection& selection, const TableName& name, JsonWriter& json);
 
 // Gives the emitter what only MySQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 //

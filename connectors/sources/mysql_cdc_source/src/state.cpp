@@ -4,19 +4,12 @@
 #include <algorithm>
 #include <span>
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include <sluice/utf8.hpp>
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/cdc/stored_key.hpp"
-#include "connectors/lib/sql/text.hpp"
-
-#include "connectors/lib/debezium/signals.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
-
-using cdc::encode_key, cdc::json_quote;
 
 constexpr std::size_t kStoredUncapturedMax = 64;  // the state has a size limit
 constexpr std::size_t kBytesWithShapesMax = 640U << 10U;
@@ -48,29 +41,29 @@ std::string text_of(JsonValue value) {
   return std::string(value.text());
 }
 
-template <typename Range, typename Encode>
-std::string encode_list(const Range& items, const Encode& encode) {
-  std::string list;
-  for (const auto& item : items) sql::append_item(list, encode(item), ",");
-  return list;
-}
-
 Key decode_key(JsonValue array) {
   auto key = cdc::decode_key(array);
   if (!key) throw_foreign_state();
   return *std::move(key);
 }
 
-std::string encode_name(const TableName& name) {
-  return fmt::format(R"({{"db":{},"table":{}}})", json_quote(name.database), json_quote(name.table));
+void write_name(const TableName& name, JsonWriter& json) {
+  json.begin_object().key("db").string(name.database).key("table").string(name.table).end_object();
+}
+
+template <typename Range>
+void write_names(const Range& names, JsonWriter& json) {
+  json.begin_array();
+  for (const TableName& name : names) write_name(name, json);
+  json.end_array();
 }
 
 TableName decode_name(JsonValue name) {
   return {text_of(name["db"]), text_of(name["table"])};
 }
 
-std::string encode_bookmark(const Bookmark& mark) {
-  return fmt::format(R"({{"file":{},"offset":{},"check":{}}})", json_quote(mark.file), mark.offset, mark.check);
+void write_bookmark(const Bookmark& mark, JsonWriter& json) {
+  json.begin_object().key("file").string(mark.file).key("offset").number(mark.offset).key("check").number(mark.check).end_object();
 }
 
 Bookmark decode_bookmark(JsonValue mark) {
@@ -79,41 +72,47 @@ Bookmark decode_bookmark(JsonValue mark) {
 
 // The state is written with every batch, so empty members are left out.
 std::string encode_table(const TableState& table) {
-  std::string out = R"({"name":)" + encode_name(table.name);
+  std::string out;
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  write_name(table.name, json.begin_object().key("name"));
   for (const auto& [name, member] : kTableNumbers) {
-    if (table.*member != 0) out += fmt::format(R"(,"{}":{})", name, table.*member);
+    if (table.*member != 0) json.key(name).number(table.*member);
   }
   for (const auto& [name, member] : kTableFlags) {
-    if (table.*member) out += fmt::format(R"(,"{}":true)", name);
+    if (table.*member) json.key(name).boolean(true);
   }
-  const auto note = [](const auto& entry) {
-    return fmt::format(R"({}:{{"id":{},"as":{}}})", json_quote(entry.first), entry.second.id, json_quote(entry.second.excluded_as));
-  };
-  if (!table.notes.empty()) out += fmt::format(R"(,"notes":{{{}}})", encode_list(table.notes, note));
-  if (!table.former_names.empty()) out += fmt::format(R"(,"former":[{}])", encode_list(table.former_names, encode_name));
-  if (!table.excluded.empty()) out += fmt::format(R"(,"excluded":[{}])", encode_list(table.excluded, json_quote));
+  if (!table.notes.empty()) {
+    json.key("notes").begin_object();
+    for (const auto& [column, note] : table.notes)
+      json.key(column).begin_object().key("id").number(note.id).key("as").string(note.excluded_as).end_object();
+    json.end_object();
+  }
+  if (!table.former_names.empty()) write_names(table.former_names, json.key("former"));
+  if (!table.excluded.empty()) json.key("excluded").strings(table.excluded);
   if (table.has_work()) {
-    out += fmt::format(R"(,"step":{},"reason":{},"cursor":{},"keys":[{}])", static_cast<int>(table.step), json_quote(table.reason),
-                       encode_key(table.cursor), encode_list(table.keys, encode_key));
+    json.key("step").number(static_cast<int>(table.step)).key("reason").string(table.reason);
+    cdc::write_key(table.cursor, json.key("cursor"));
+    cdc::write_keys(table.keys, json.key("keys"));
   }
-  if (!table.renamed_from.table.empty()) out += R"(,"renamed_from":)" + encode_name(table.renamed_from);
-  if (!table.withheld_as.table.empty()) out += R"(,"withheld_as":)" + encode_name(table.withheld_as);
-  if (!table.unsent.empty()) out += R"(,"unsent":)" + json_quote(table.unsent);
+  if (!table.renamed_from.table.empty()) write_name(table.renamed_from, json.key("renamed_from"));
+  if (!table.withheld_as.table.empty()) write_name(table.withheld_as, json.key("withheld_as"));
+  if (!table.unsent.empty()) json.key("unsent").string(table.unsent);
   if (const Shadow& shadow = table.shadow; !shadow.table.empty()) {
-    out += fmt::format(R"(,"shadow":{{"table":{},"alter":{},"sql_mode":{},"traced":{},"trigger":{}}})", json_quote(shadow.table),
-                       json_quote(shadow.alter), shadow.sql_mode, shadow.is_traced, json_quote(shadow.trigger));
+    json.key("shadow").begin_object().key("table").string(shadow.table).key("alter").string(shadow.alter);
+    json.key("sql_mode").number(shadow.sql_mode).key("traced").boolean(shadow.is_traced).key("trigger").string(shadow.trigger).end_object();
   }
-  if (!table.encoded_shape.empty()) out += R"(,"shape":)" + table.encoded_shape;
-  out += table.losses.encode();
+  if (!table.encoded_shape.empty()) json.key("shape").raw(table.encoded_shape);
+  table.losses.write_member(json);
   if (const Problem& trouble = table.trouble)
-    out += fmt::format(R"(,"code":{},"text":{},"hint":{})", json_quote(trouble.code), json_quote(trouble.text), json_quote(trouble.hint));
-  return out + '}';
+    json.key("code").string(trouble.code).key("text").string(trouble.text).key("hint").string(trouble.hint);
+  json.end_object();
+  return out;
 }
 
-std::string encode_uncaptured(std::span<const std::shared_ptr<const TableState>> tables) {
-  if (tables.empty()) return "";
-  const auto newest = tables.last(std::min(tables.size(), kStoredUncapturedMax));
-  return fmt::format(R"(,"uncaptured":[{}])", encode_list(newest, [](const auto& table) { return std::string_view(table->encoded); }));
+void write_uncaptured(std::span<const std::shared_ptr<const TableState>> tables, JsonWriter& json) {
+  json.begin_array();
+  for (const auto& table : tables.last(std::min(tables.size(), kStoredUncapturedMax))) json.raw(table->encoded);
+  json.end_array();
 }
 
 TableState decode_table(JsonValue entry) {
@@ -187,20 +186,33 @@ void State::update(const TableName& name, const std::function<void(TableState&)>
 }
 
 std::string State::encode() const {
-  const std::string head =
-      fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
-                  R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}}{},"tables":[)",
-                  json_quote(position->gtids.text()), position->commit, json_quote(position->open), index, encode_bookmark(position->last),
-                  capture->configured_generation, json_quote(capture->origin), json_quote(capture->generation), json_quote(capture->server),
-                  capture->routing, capture->epoch, capture->fork,
-                  encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
-                  position->offset == 0 ? "" : fmt::format(R"(,"offset":{})", position->offset));
-  std::string tail =
-      ']' + encode_uncaptured(capture->uncaptured) + capture->dropped.encode() + debezium::encode_signal_cursor(capture->signal_cursor);
-  if (!capture->presumed_plain.empty()) tail += fmt::format(R"(,"presumed_plain":[{}])", encode_list(capture->presumed_plain, encode_name));
-  if (capture->foreign_keys) tail += R"(,"foreign_keys":)" + *capture->foreign_keys;
-  tail += at_rest ? R"(,"at_rest":true})" : "}";
-  return capture->encoded_tables.between(head, capture->tables, tail);
+  constexpr std::size_t kTypicalOtherBytes = 1024;
+  const std::string& tables = capture->encoded_tables.text([this](JsonWriter& json) {
+    json.begin_array();
+    for (const auto& entry : capture->tables) json.raw(entry.second->encoded);
+    json.end_array();
+  });
+  std::string out;
+  out.reserve(tables.size() + (capture->foreign_keys ? capture->foreign_keys->size() : 0) + kTypicalOtherBytes);
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("gtids").string(position->gtids.text()).key("commit").number(position->commit);
+  json.key("open").string(position->open).key("index").number(index);
+  write_bookmark(position->last, json.key("last"));
+  json.key("configured_generation").number(capture->configured_generation).key("origin").string(capture->origin);
+  json.key("generation").string(capture->generation).key("server").string(capture->server).key("routing").number(capture->routing);
+  json.key("epoch").number(capture->epoch).key("fork").number(capture->fork).key("prepared").begin_object();
+  for (const auto& [xid, mark] : capture->prepared) write_bookmark(mark, json.key(xid));
+  json.end_object();
+  if (position->offset != 0) json.key("offset").number(position->offset);
+  json.key("tables").raw(tables);
+  if (!capture->uncaptured.empty()) write_uncaptured(capture->uncaptured, json.key("uncaptured"));
+  capture->dropped.write_member(json);
+  if (!capture->signal_cursor.empty()) json.key("signal_cursor").string(capture->signal_cursor);
+  if (!capture->presumed_plain.empty()) write_names(capture->presumed_plain, json.key("presumed_plain"));
+  if (capture->foreign_keys) json.key("foreign_keys").raw(*capture->foreign_keys);
+  if (at_rest) json.key("at_rest").boolean(true);
+  json.end_object();
+  return out;
 }
 
 State State::decode(std::string_view text) {

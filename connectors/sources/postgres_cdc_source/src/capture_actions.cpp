@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/cdc/snapshot_reason.hpp"
 
@@ -65,12 +67,16 @@ std::string list_tables(const ActionSubject& capture) {
   std::vector<cdc::ListedTable> tables;
   for (const auto& [oid, table] : capture.session.tracker().latest().tables) {
     const TableName& name = table->name;
+    const std::string filter = table->has_row_filter ? filter_of(capture, name) : "true";
+    std::string own_members;
+    JsonWriter json(own_members, JsonWriter::Text::kUnchecked);
+    json.begin_object().key("id").string(std::to_string(oid)).key("partitioned").boolean(table->partitioned);
+    json.key("filter").string(filter).end_object();
     tables.push_back({.schema = name.schema,
                       .name = name.name,
                       .topic = capture.config.whole_transactions ? "" : name.topic(capture.config),
                       .state = capture.status.state_of(name.label()),
-                      .own_members = fmt::format(R"(,"id":"{}","partitioned":{},"filter":{})", oid, table->partitioned,
-                                                 cdc::json_quote(table->has_row_filter ? filter_of(capture, name) : "true")),
+                      .own_members = std::move(own_members),
                       .excluded = table->excluded_names});
     for (std::size_t i = 0; i < table->columns.size(); ++i) {
       if (!table->shape.excluded.contains(table->shape.columns[i]))
@@ -87,9 +93,8 @@ std::string run_action(const ActionRequest& request, const ActionSubject& captur
   if (request.name == "snapshot") return request_snapshot({kActionDialect, arguments.parse(request.arguments)}, capture);
   const std::uint64_t current = capture.session.catch_up();
   if (request.name == "tables") return list_tables(capture);
-  std::string response =
-      cdc::position_response(static_cast<std::int64_t>(current), static_cast<std::int64_t>(capture.progress.stored.position.lsn));
-  return response.insert(response.size() - 1, fmt::format(R"(,"compared":{})", capture.session.compared_lsn()));
+  return cdc::position_response(static_cast<std::int64_t>(current), static_cast<std::int64_t>(capture.progress.stored.position.lsn),
+                                capture.session.compared_lsn());
 }
 
 }  // namespace sluice::postgres

@@ -8,9 +8,8 @@
 
 #include <sluice/json_document.hpp>
 
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/cdc/stored_key.hpp"
-
-#include "connectors/lib/debezium/signals.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -61,25 +60,28 @@ Key decode_key(JsonValue array) {
 }
 
 // The state is written with every batch, so the shape is a short array that lists only the absent columns.
-std::string encode_shape(const Shape& shape) {
-  Numbers absent;
+void write_shape(const Shape& shape, JsonWriter& json) {
+  json.begin_array().number(shape.attribute_count).begin_array();
   for (std::int64_t number = 1; number <= shape.attribute_count; ++number) {
-    if (!std::ranges::binary_search(shape.columns, number)) absent.push_back(number);
+    if (!std::ranges::binary_search(shape.columns, number)) json.number(number);
   }
-  std::string excluded;
-  for (const auto& [number, entry] : shape.excluded) append_item(excluded, fmt::format(R"("{}":{})", number, cdc::json_quote(entry)), ",");
-  return fmt::format("[{},[{}],[{}],{{{}}},{},{},{},{},{},{}]", shape.attribute_count, fmt::join(absent, ","), fmt::join(shape.key, ","),
-                     excluded, shape.signature, shape.basis, shape.attributes, shape.filenode, shape.newest_member, shape.members);
+  json.end_array();
+  cdc::write_numbers(shape.key, json);
+  json.begin_object();
+  for (const auto& [number, entry] : shape.excluded) json.key(std::to_string(number)).string(entry);
+  json.end_object().number(shape.signature).number(shape.basis).number(shape.attributes).number(shape.filenode);
+  json.number(shape.newest_member).number(shape.members).end_array();
 }
 
 // Older releases reject a longer array, so the rest of a shape is in members of its table.
-std::string encode_shape_members(const Shape& shape) {
-  std::string bounds;
-  for (const Partition& partition : shape.partitions) append_item(bounds, partition.encode(), ",");
-  std::string out = bounds.empty() ? "" : fmt::format(R"(,"bounds":[{}])", bounds);
-  if (shape.generated != 0) out += fmt::format(R"(,"generated":{})", shape.generated);
-  if (!shape.sent_generated.empty()) out += fmt::format(R"(,"sent_generated":[{}])", fmt::join(shape.sent_generated, ","));
-  return out;
+void write_shape_members(const Shape& shape, JsonWriter& json) {
+  if (!shape.partitions.empty()) {
+    json.key("bounds").begin_array();
+    for (const Partition& partition : shape.partitions) json.raw(partition.encode());
+    json.end_array();
+  }
+  if (shape.generated != 0) json.key("generated").number(shape.generated);
+  if (!shape.sent_generated.empty()) cdc::write_numbers(shape.sent_generated, json.key("sent_generated"));
 }
 
 Shape decode_shape(JsonValue table) {
@@ -108,38 +110,42 @@ Shape decode_shape(JsonValue table) {
   return shape;
 }
 
+// The table must have a shape.
+void write_table_members(const TableState& table, JsonWriter& json) {
+  if (table.unsent != TableState::Unsent::kNothing) json.key("unsent").number(static_cast<int>(table.unsent));
+  json.key("table").begin_array().string(table.name.schema).string(table.name.name).string(table.entry).number(table.version).end_array();
+  write_shape(*table.shape, json.key("shape"));
+  if (table.step != TableState::Step::kStreaming) {
+    json.key("snapshot").begin_array().number(static_cast<int>(table.step)).boolean(table.reload).boolean(table.drops).string(table.reason);
+    cdc::write_key(table.cursor, json);
+    json.number(table.rows).end_array();
+  }
+  if (!table.keys.empty()) cdc::write_keys(table.keys, json.key("keys"));
+  if (!table.partitions.empty()) cdc::write_numbers(table.partitions, json.key("partitions"));
+  if (!table.labels.empty()) cdc::write_key(table.labels, json.key("labels"));
+  if (!table.unmet_exclusions.empty()) cdc::write_key(table.unmet_exclusions, json.key("unmet_exclusions"));
+  if (table.marks_end) json.key("marks_end").boolean(true);
+  if (table.sent_early) json.key("sent_early").boolean(true);
+  if (table.truncated_by != 0) json.key("truncated_by").number(table.truncated_by);
+  if (!table.filled.empty()) cdc::write_numbers(table.filled, json.key("filled"));
+  if (!table.removed.empty()) cdc::write_numbers(table.removed, json.key("removed"));
+  if (table.omitted != TableState::Omitted::kNothing) json.key("omitted").number(static_cast<int>(table.omitted));
+  if (table.repeats) json.key("repeats").boolean(true);
+  if (table.swapped) json.key("swapped").boolean(true);
+  write_shape_members(*table.shape, json);
+  table.losses.write_member(json);
+  if (const Problem& trouble = table.trouble)
+    json.key("trouble").begin_array().string(trouble.code).string(trouble.text).string(trouble.hint).end_array();
+}
+
 // Release 0.1 reads `lsn` and `version`, and takes a new snapshot if the version differs.
 std::string encode_table(const TableState& table) {
-  std::string out = fmt::format(R"({}:{{"lsn":{},"version":{})", cdc::json_quote(fmt::format("{}:{}", table.name.oid, table.topic)),
-                                table.legacy_lsn, cdc::json_quote(table.has_work() ? "" : table.legacy_version));
-  if (!table.shape) return out + '}';
-  if (table.unsent != TableState::Unsent::kNothing) out += fmt::format(R"(,"unsent":{})", static_cast<int>(table.unsent));
-  out += fmt::format(R"(,"table":[{},{},{},{}],"shape":{})", cdc::json_quote(table.name.schema), cdc::json_quote(table.name.name),
-                     cdc::json_quote(table.entry), table.version, encode_shape(*table.shape));
-  if (table.step != TableState::Step::kStreaming) {
-    out += fmt::format(R"(,"snapshot":[{},{},{},{},{},{}])", static_cast<int>(table.step), table.reload, table.drops,
-                       cdc::json_quote(table.reason), cdc::encode_key(table.cursor), table.rows);
-  }
-  std::string keys;
-  for (const Key& key : table.keys) append_item(keys, cdc::encode_key(key), ",");
-  if (!keys.empty()) out += fmt::format(R"(,"keys":[{}])", keys);
-  if (!table.partitions.empty()) out += fmt::format(R"(,"partitions":[{}])", fmt::join(table.partitions, ","));
-  if (!table.labels.empty()) out += R"(,"labels":)" + cdc::encode_key(table.labels);
-  if (!table.unmet_exclusions.empty()) out += R"(,"unmet_exclusions":)" + cdc::encode_key(table.unmet_exclusions);
-  if (table.marks_end) out += R"(,"marks_end":true)";
-  if (table.sent_early) out += R"(,"sent_early":true)";
-  if (table.truncated_by != 0) out += fmt::format(R"(,"truncated_by":{})", table.truncated_by);
-  if (!table.filled.empty()) out += fmt::format(R"(,"filled":[{}])", fmt::join(table.filled, ","));
-  if (!table.removed.empty()) out += fmt::format(R"(,"removed":[{}])", fmt::join(table.removed, ","));
-  if (table.omitted != TableState::Omitted::kNothing) out += fmt::format(R"(,"omitted":{})", static_cast<int>(table.omitted));
-  if (table.repeats) out += R"(,"repeats":true)";
-  if (table.swapped) out += R"(,"swapped":true)";
-  out += encode_shape_members(*table.shape) + table.losses.encode();
-  if (const Problem& trouble = table.trouble) {
-    out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
-                       cdc::json_quote(trouble.hint));
-  }
-  return out + '}';
+  return cdc::json_text([&](JsonWriter& json) {
+    json.begin_object().key(fmt::format("{}:{}", table.name.oid, table.topic)).begin_object();
+    json.key("lsn").number(table.legacy_lsn).key("version").string(table.has_work() ? "" : table.legacy_version);
+    if (table.shape) write_table_members(table, json);
+    json.end_object().end_object();
+  });
 }
 
 TableState decode_table(JsonValue entry) {
@@ -219,31 +225,49 @@ void CdcState::set_excluded(Exclusions excluded) {
   if (excluded == capture->excluded) return;
   std::map<std::pair<std::string, bool>, std::vector<Oid>> groups;
   for (const auto& [oid, exclusion] : excluded) groups[{exclusion.entry, exclusion.is_wanted}].push_back(oid);
-  std::string items;
-  for (const auto& [key, oids] : groups)
-    append_item(items, fmt::format("[{},{},[{}]]", cdc::json_quote(key.first), key.second, fmt::join(oids, ",")), ",");
   Capture& edited = edit();
   edited.excluded = std::move(excluded);
-  edited.encoded_excluded = items.empty() ? "" : fmt::format(R"(,"excluded":[{}])", items);
+  edited.encoded_excluded.clear();
+  if (groups.empty()) return;
+  JsonWriter json(edited.encoded_excluded, JsonWriter::Text::kUnchecked);
+  json.begin_array();
+  for (const auto& [key, oids] : groups) {
+    json.begin_array().string(key.first).boolean(key.second);
+    cdc::write_numbers(oids, json);
+    json.end_array();
+  }
+  json.end_array();
 }
 
 std::string CdcState::encode() const {
-  std::string unseen;
-  for (const Transaction& t : latest->unseen) append_item(unseen, fmt::format("[{},{}]", t.xid, t.commit_lsn), ",");
-  Numbers requests;
+  constexpr std::size_t kTypicalOtherBytes = 512;
+  const std::string& tables = capture->encoded_tables.text([this](JsonWriter& json) {
+    json.begin_object();
+    for (const auto& entry : capture->tables) json.raw_members(entry.second->encoded);
+    json.end_object();
+  });
+  std::string out;
+  out.reserve(tables.size() + capture->encoded_excluded.size() + kTypicalOtherBytes);
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("slot").string(capture->slot).key("system_id").string(capture->system_id);
+  json.key("generation").string(capture->generation).key("lsn").number(position.lsn).key("index").number(position.index);
+  json.key("last_snapshot_lsn").number(0).key("epoch").number(capture->epoch).key("fork").number(capture->fork);
+  json.key("next_oid").number(capture->next_oid);
+  json.key("timeline").begin_array().number(latest->timeline.id).number(latest->timeline.start).end_array();
+  json.key("unseen").begin_array();
+  for (const Transaction& t : latest->unseen) json.begin_array().number(t.xid).number(t.commit_lsn).end_array();
+  json.end_array().key("requests").begin_array();
   for (const auto& [oid, revision] : latest->requests) {
-    if (revision > capture->revision) requests.push_back(oid);
+    if (revision > capture->revision) json.number(oid);
   }
-  const std::string head = fmt::format(
-      R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},"next_oid":{},)"
-      R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{)",
-      cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation), position.lsn,
-      position.index, capture->epoch, capture->fork, capture->next_oid, latest->timeline.id, latest->timeline.start, unseen,
-      fmt::join(requests, ","));
-  const std::string tail = fmt::format("}}{}{}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(),
-                                       debezium::encode_signal_cursor(capture->signal_cursor), at_rest ? R"(,"at_rest":true)" : "",
-                                       capture->trims_padding ? R"(,"trims_padding":true)" : "");
-  return capture->encoded_tables.between(head, capture->tables, tail);
+  json.end_array().key("snapshots").raw(tables);
+  if (!capture->encoded_excluded.empty()) json.key("excluded").raw(capture->encoded_excluded);
+  capture->dropped.write_member(json);
+  if (!capture->signal_cursor.empty()) json.key("signal_cursor").string(capture->signal_cursor);
+  if (at_rest) json.key("at_rest").boolean(true);
+  if (capture->trims_padding) json.key("trims_padding").boolean(true);
+  json.end_object();
+  return out;
 }
 
 CdcState CdcState::decode(std::string_view text, Latest& latest) {

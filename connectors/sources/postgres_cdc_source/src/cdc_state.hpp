@@ -80,7 +80,7 @@ struct TableState {
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions
 
-  // Set by CdcState::put.
+  // Set by CdcState::put: a JSON object whose one member is the table.
   std::string encoded = {};
 
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
@@ -114,8 +114,8 @@ struct Capture {
   bool trims_padding = false;   // `trim_padding` at the first start
   std::map<Oid, std::shared_ptr<const TableState>> tables = {};
   cdc::DroppedTables dropped = {};
-  Exclusions excluded = {};  // set by CdcState::set_excluded
-  std::string encoded_excluded = {};
+  Exclusions excluded = {};                // set by CdcState::set_excluded
+  std::string encoded_excluded = {};       // a JSON array; empty without exclusions
   std::string signal_cursor = {};          // see debezium::TopicSignals
   cdc::EncodedTables encoded_tables = {};  // of `tables`
 };

@@ -25,8 +25,27 @@ std::string notice_subject(const TableName& table) {
   return debezium::TableId{table.schema, table.name}.label();
 }
 
-std::string table_members(const TableName& table) {
-  return fmt::format(R"(,"schema":{},"table":{})", cdc::json_quote(table.schema), cdc::json_quote(table.name));
+void write_table_name(const TableName& table, JsonWriter& json) {
+  json.key("schema").string(table.schema).key("table").string(table.name);
+}
+
+void write_xid(std::uint32_t xid, JsonWriter& json) {
+  if (xid == 0) {
+    json.raw_members(R"({"txId":null})");
+  } else {
+    cdc::write_number(R"("txId")", xid, json);
+  }
+}
+
+// Debezium starts the sequence with the previous commit. This one orders the events in the same way, and is the same in a replay.
+void append_sequence(const Stamp& stamp, std::string& out) {
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  json.begin_array();
+  for (const std::uint64_t lsn : {stamp.position.lsn, stamp.lsn}) {
+    const fmt::format_int digits(lsn);
+    json.string({digits.data(), digits.size()});
+  }
+  json.end_array();
 }
 
 template <typename Entry>
@@ -38,9 +57,9 @@ void trim_json_values(const std::string& column, std::vector<Entry>& entries) {
 
 }  // namespace
 
-std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table) {
-  return fmt::format(R"("connector":"postgresql","name":{},"db":{}{})", cdc::json_quote(config.slot), cdc::json_quote(database),
-                     table_members(table));
+void write_source_names(const CdcConfig& config, std::string_view database, const TableName& table, JsonWriter& json) {
+  json.key("connector").string("postgresql").key("name").string(config.slot).key("db").string(database);
+  write_table_name(table, json);
 }
 
 TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
@@ -82,12 +101,22 @@ EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcSta
 cdc::EventTable& EventWriter::events_of(TableLayout& table) {
   if (table.events) return *table.events;
   const TableName& name = table.name;
-  table.events = std::make_shared<cdc::EventTable>(
-      cdc::EventTable{.rows = table.format,
-                      .topic = config_.whole_transactions ? "" : name.topic(config_),
-                      .label = notice_subject(name),
-                      .on_refusal = std::bind_front(&EventWriter::report, this, name),
-                      .source = config_.is_debezium() ? table_members(name) : source_names(config_, database_, name)});
+  std::string source = cdc::json_text([&](JsonWriter& json) {
+    json.begin_object();
+    if (config_.is_debezium()) {
+      write_table_name(name, json);
+    } else {
+      write_source_names(config_, database_, name, json);
+    }
+    json.end_object();
+  });
+  table.streamed_source =
+      cdc::json_text([&](JsonWriter& json) { json.begin_object().raw_members(source).key("snapshot").string("false").end_object(); });
+  table.events = std::make_shared<cdc::EventTable>(cdc::EventTable{.rows = table.format,
+                                                                   .topic = config_.whole_transactions ? "" : name.topic(config_),
+                                                                   .label = notice_subject(name),
+                                                                   .on_refusal = std::bind_front(&EventWriter::report, this, name),
+                                                                   .source = std::move(source)});
   return *table.events;
 }
 
@@ -143,26 +172,27 @@ cdc::Change EventWriter::change_of(TableLayout& table, char op, const Stamp& sta
                      .commit = static_cast<std::int64_t>(stamp.position.lsn),
                      .index = static_cast<std::int64_t>(stamp.position.index),
                      .time_us = stamp.time_us};
-  source_ = events_of(table).source;
-  if (!config_.is_debezium()) source_ += change.is_snapshot ? R"(,"snapshot":"true")" : R"(,"snapshot":"false")";
+  const cdc::EventTable& events = events_of(table);
   if (!config_.is_debezium() && !change.is_snapshot && stamp.time_us >= 0) {
-    numbers_ = {
-        {{R"(,"txId":)", stamp.xid}, {R"(,"ts_ms":)", static_cast<std::uint64_t>(stamp.time_us / 1000)}, {R"(,"lsn":)", stamp.lsn}}};
+    numbers_ = {{{R"("txId")", stamp.xid}, {R"("ts_ms")", static_cast<std::uint64_t>(stamp.time_us / 1000)}, {R"("lsn")", stamp.lsn}}};
     change.numbers = numbers_;
-    change.source = source_;
+    change.source = table.streamed_source;
     return change;
   }
-  source_.append(R"(,"txId":)").append(change.is_snapshot ? "null" : fmt::format_int(stamp.xid).c_str());
-  if (!config_.is_debezium()) cdc::append_number(source_, R"(,"ts_ms":)", stamp.time_us / 1000);
-  cdc::append_number(source_, R"(,"lsn":)", stamp.lsn);
+  source_.clear();
+  JsonWriter json(source_, JsonWriter::Text::kUnchecked);
+  json.begin_object().raw_members(events.source);
+  if (!config_.is_debezium()) json.raw_members(change.is_snapshot ? R"({"snapshot":"true"})" : R"({"snapshot":"false"})");
+  write_xid(stamp.xid, json);
+  if (!config_.is_debezium()) cdc::write_number(R"("ts_ms")", stamp.time_us / 1000, json);
+  cdc::write_number(R"("lsn")", stamp.lsn, json);
   if (config_.is_debezium()) {
-    source_ += R"(,"xmin":null,"origin":null,"origin_lsn":null)";
-    // Debezium starts the sequence with the previous commit. This one orders the events in the same way, and is the same in a replay.
+    json.raw_members(R"({"xmin":null,"origin":null,"origin_lsn":null})");
     sequence_.clear();
-    cdc::append_number(sequence_, R"("[\")", stamp.position.lsn);
-    cdc::append_number(sequence_, R"(\",\")", stamp.lsn);
-    change.sequence = sequence_ += R"(\"]")";
+    append_sequence(stamp, sequence_);
+    change.sequence = sequence_;
   }
+  json.end_object();
   change.source = source_;
   return change;
 }

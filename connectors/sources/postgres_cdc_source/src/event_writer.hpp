@@ -34,6 +34,7 @@ struct TableLayout {
   std::vector<cdc::Expression> expressions = {};    // of `generated`
   std::shared_ptr<cdc::EventTable> events = {};     // cached by EventWriter
   std::optional<cdc::PaddingTrimmer> trimmer = {};  // likewise
+  std::string streamed_source = {};                 // likewise: cdc::Change::source of the changes that have cdc::Change::numbers
 };
 
 // The layout of a table's snapshot rows: its published columns without the excluded ones.
@@ -41,8 +42,8 @@ struct TableLayout {
 // Lists the table's generated columns in a layout, which may have older names.
 void add_generated_columns(const TableDefinition& table, TableLayout& layout);
 
-// The members with which "source" begins in Sluice's own envelope.
-[[nodiscard]] std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table);
+// Writes the members with which "source" begins in Sluice's own envelope.
+void write_source_names(const CdcConfig& config, std::string_view database, const TableName& table, JsonWriter& json);
 
 // Gives the emitter what only PostgreSQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 //

@@ -14,6 +14,7 @@
 #include <sluice/json_document.hpp>
 
 #include "catalog/deferred_tables.hpp"
+#include "connectors/lib/cdc/json_text.hpp"
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
@@ -39,14 +40,14 @@ std::string describe_locks(Connection& sql, const Context& context, const pg_dum
     context.wait_until_ns(context.monotonic_ns() + kPollNs);
     rows = sql.query(kExclusiveLocks, tables);
   }
-  std::string locks;
-  for (int i = 0; i < rows.size(); ++i) {
-    append_item(
-        locks,
-        fmt::format(R"({{"owner":"{}","table":{},"tables":{}}})", rows.view(i, 0), cutover::json_of(rows.view(i, 1)), rows.view(i, 2)),
-        ",");
-  }
-  return fmt::format(R"({{"locks":[{}]}})", locks);
+  return cdc::json_text([&](JsonWriter& json) {
+    json.begin_object().key("locks").begin_array();
+    for (int i = 0; i < rows.size(); ++i) {
+      json.begin_object().key("owner").string(rows.view(i, 0)).key("table").raw(cutover::json_of(rows.view(i, 1)));
+      json.key("tables").raw(rows.view(i, 2)).end_object();
+    }
+    json.end_array().end_object();
+  });
 }
 
 void add_selection(Connection& sql, const CdcConfig& config, pg_dump::SourceFacts& facts) {

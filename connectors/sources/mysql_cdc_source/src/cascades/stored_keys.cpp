@@ -2,19 +2,11 @@
 // The member `foreign_keys` of the state.
 #include <fmt/format.h>
 
-#include <sluice/change/table_info.hpp>
 #include "cascades/key_tracker.hpp"
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
-
-using cdc::json_quote;
-
-std::string encode_names(const std::vector<std::string>& names) {
-  std::string list;
-  for (const std::string& name : names) sql::append_item(list, json_quote(name), ",");
-  return '[' + list + ']';
-}
 
 std::vector<std::string> decode_names(JsonValue list) {
   std::vector<std::string> names;
@@ -23,13 +15,13 @@ std::vector<std::string> decode_names(JsonValue list) {
 }
 
 // `how` has a digit for each action, flag and match. The state has a size limit.
-std::string encode_foreign_key(const ForeignKey& key) {
+void write_foreign_key(const ForeignKey& key, JsonWriter& json) {
   std::string how =
       fmt::format("{}{}{:d}{:d}", static_cast<int>(key.on_delete), static_cast<int>(key.on_update), key.is_assignable, key.is_doubtful);
   for (const ForeignKey::Match match : key.matches) how += std::to_string(static_cast<int>(match));
-  const std::string database = key.parent.database == key.child.database ? "" : R"("db":)" + json_quote(key.parent.database) + ',';
-  return fmt::format(R"({{"name":{},"on":{},{}"to":{},"at":{},"how":"{}"}})", json_quote(key.name), encode_names(key.columns), database,
-                     json_quote(key.parent.table), encode_names(key.referenced), how);
+  json.begin_object().key("name").string(key.name).key("on").strings(key.columns);
+  if (key.parent.database != key.child.database) json.key("db").string(key.parent.database);
+  json.key("to").string(key.parent.table).key("at").strings(key.referenced).key("how").string(how).end_object();
 }
 
 ForeignKey decode_foreign_key(const TableName& child, JsonValue entry) {
@@ -53,12 +45,15 @@ ForeignKey decode_foreign_key(const TableName& child, JsonValue entry) {
 }
 
 // Writes {"database":{"table":VALUE}}.
-std::string encode_by_table(const std::map<TableName, std::string>& values) {
-  std::map<std::string, std::string> databases;
-  for (const auto& [name, value] : values) sql::append_item(databases[name.database], json_quote(name.table) + ':' + value, ",");
-  std::string members;
-  for (const auto& [name, tables] : databases) sql::append_item(members, fmt::format("{}:{{{}}}", json_quote(name), tables), ",");
-  return '{' + members + '}';
+void write_by_table(const std::map<TableName, std::string>& values, JsonWriter& json) {
+  json.begin_object();
+  for (auto at = values.begin(); at != values.end();) {
+    const std::string& database = at->first.database;
+    json.key(database).begin_object();
+    for (; at != values.end() && at->first.database == database; ++at) json.key(at->first.table).raw(at->second);
+    json.end_object();
+  }
+  json.end_object();
 }
 
 }  // namespace
@@ -67,18 +62,24 @@ std::string KeyTracker::encode() const {
   if (tracked_.empty() && indexes_per_byte_ == kPlainIndexesPerByte) return "";
   std::map<TableName, std::string> keys;
   for (const TableName& table : tracked_) {
-    std::string list;
-    for (const ForeignKey& key : graph_.keys_of(table)) sql::append_item(list, encode_foreign_key(key), ",");
-    keys[table] = '[' + list + ']';
+    JsonWriter json(keys[table], JsonWriter::Text::kUnchecked);
+    json.begin_array();
+    for (const ForeignKey& key : graph_.keys_of(table)) write_foreign_key(key, json);
+    json.end_array();
   }
   std::map<TableName, std::string> spellings;
   for (const auto& [table, columns] : spellings_) {
-    std::string members;
-    for (const auto& [column, seen] : columns) sql::append_item(members, fmt::format("{}:{}", json_quote(column), seen.bits), ",");
-    spellings[table] = '{' + members + '}';
+    JsonWriter json(spellings[table], JsonWriter::Text::kUnchecked);
+    json.begin_object();
+    for (const auto& [column, seen] : columns) json.key(column).number(seen.bits);
+    json.end_object();
   }
-  return fmt::format(R"({{"generation":{},"indexes":{},"tables":{},"spellings":{}}})", json_quote(state_.capture->generation),
-                     indexes_per_byte_, encode_by_table(keys), encode_by_table(spellings));
+  return cdc::json_text([&](JsonWriter& json) {
+    json.begin_object().key("generation").string(state_.capture->generation).key("indexes").number(indexes_per_byte_);
+    write_by_table(keys, json.key("tables"));
+    write_by_table(spellings, json.key("spellings"));
+    json.end_object();
+  });
 }
 
 void KeyTracker::decode(std::string_view text) {

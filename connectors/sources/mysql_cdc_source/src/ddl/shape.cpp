@@ -4,16 +4,12 @@
 #include <algorithm>
 #include <array>
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include "binlog/bytes.hpp"
+#include "connectors/lib/cdc/json_text.hpp"
 #include "ddl/tokens.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
-
-using cdc::json_quote;
 
 constexpr auto kColumnFlags = std::to_array<std::pair<char, bool DeclaredColumn::*>>({{'n', &DeclaredColumn::nullable},
                                                                                       {'a', &DeclaredColumn::auto_increment},
@@ -22,12 +18,6 @@ constexpr auto kColumnFlags = std::to_array<std::pair<char, bool DeclaredColumn:
                                                                                       {'u', &DeclaredColumn::in_unique},
                                                                                       {'?', &DeclaredColumn::is_unnamed}});
 
-std::string encode_texts(const std::vector<std::string>& texts) {
-  std::string list;
-  for (const std::string& text : texts) sql::append_item(list, json_quote(text), ",");
-  return '[' + list + ']';
-}
-
 std::vector<std::string> decode_texts(JsonValue array) {
   std::vector<std::string> texts;
   for (const JsonValue text : array) texts.emplace_back(text.text());
@@ -35,7 +25,7 @@ std::vector<std::string> decode_texts(JsonValue array) {
 }
 
 // The name, type, flags, key position, size, collation and labels. The state has a size limit, so empty texts at the end are left out.
-std::string encode_declared(const DeclaredColumn& column, const Shape& shape) {
+std::vector<std::string> declared_texts(const DeclaredColumn& column, const Shape& shape) {
   std::vector<std::string> texts{column.name, column.type_name(), "", "", "", ""};
   for (const auto& [letter, member] : kColumnFlags) texts[2].append(column.*member ? 1 : 0, letter);
   if (column.key_position != 0) texts[3] = std::to_string(column.key_position);
@@ -43,7 +33,7 @@ std::string encode_declared(const DeclaredColumn& column, const Shape& shape) {
   if (column.has_collation() && column.collation != shape.collation) texts[5] = '=' + column.collation;
   texts.insert(texts.end(), column.labels.begin(), column.labels.end());
   while (column.labels.empty() && texts.back().empty()) texts.pop_back();
-  return encode_texts(texts);
+  return texts;
 }
 
 DeclaredColumn decode_declared(std::vector<std::string> texts, const Shape& shape) {
@@ -86,15 +76,19 @@ Shape Shape::of(const Columns& columns) {
 }
 
 std::string Shape::encode() const {
-  std::string list;
-  for (const DeclaredColumn& column : columns) sql::append_item(list, encode_declared(column, *this), ",");
-  std::string out =
-      fmt::format(R"({{"columns":[{}],"collation":{}{})", list, json_quote(collation), has_primary_key ? R"(,"primary":true)" : "");
-  if (partitioning.column.empty()) return out + '}';
-  list.clear();
-  for (const auto& [name, values] : partitioning.partitions) sql::append_item(list, json_quote(name) + ':' + encode_texts(values), ",");
-  return out + fmt::format(R"(,"by":{},"function":{},"{}":{{{}}}}})", json_quote(partitioning.column),
-                           static_cast<int>(partitioning.function), partitioning.is_list ? "lists" : "ranges", list);
+  return cdc::json_text([this](JsonWriter& json) {
+    json.begin_object().key("columns").begin_array();
+    for (const DeclaredColumn& column : columns) json.strings(declared_texts(column, *this));
+    json.end_array().key("collation").string(collation);
+    if (has_primary_key) json.key("primary").boolean(true);
+    if (!partitioning.column.empty()) {
+      json.key("by").string(partitioning.column).key("function").number(static_cast<int>(partitioning.function));
+      json.key(partitioning.is_list ? "lists" : "ranges").begin_object();
+      for (const auto& [name, values] : partitioning.partitions) json.key(name).strings(values);
+      json.end_object();
+    }
+    json.end_object();
+  });
 }
 
 std::optional<Shape> Shape::decode(JsonValue value) {

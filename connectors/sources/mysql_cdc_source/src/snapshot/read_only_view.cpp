@@ -154,6 +154,10 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
   cdc::Fingerprint order;
   order.add(layout_.key_signature).add(table_->created);
   for (const bool descending : table_->descending) order.add(descending ? 1 : 0);
+  std::string source = cdc::json_text([&](JsonWriter& json) {
+    write_source_names(context_, selection_, name, json.begin_object());
+    json.key("snapshot").string("true").key("gtid").null().key("ts_ms").number(time_us / 1000).end_object();
+  });
   return {.rows = layout_.row_format(),
           .topic = topic_of(settings_, name),
           .info = {.id = std::to_string(cdc::Fingerprint().add(name.sql()).value()),
@@ -162,7 +166,7 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
                    .publication = publication_of(server_, name),
                    .has_column_ids = true,
                    .column_ids = layout_.ids},
-          .source = fmt::format(R"({},"snapshot":"true","gtid":null,"ts_ms":{})", source_names(context_, selection_, name), time_us / 1000),
+          .source = std::move(source),
           .key = table_->key_index.empty() ? std::vector<std::size_t>() : layout_.key,
           .order = order.value()};
 }

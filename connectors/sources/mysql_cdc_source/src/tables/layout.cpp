@@ -6,6 +6,7 @@
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/change/table_info.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::mysql_cdc {
 namespace {
@@ -141,9 +142,11 @@ cdc::RowJson Layout::row_format() const {
   std::vector<cdc::ColumnEntry> entries;
   entries.reserve(columns.size());
   std::string collations;
+  JsonWriter json(collations, JsonWriter::Text::kUnchecked);
+  json.begin_object();
   for (const Column& column : columns) {
     if (!column.collation.empty() && !column.collation.ends_with("_bin") && column.labels.empty())
-      sql::append_item(collations, cdc::json_quote(column.name) + ':' + cdc::json_quote(column.collation), ",");
+      json.key(column.name).string(column.collation);
     entries.push_back({.name = column.name,
                        .type_name = std::string(cdc::kMysqlTypePrefix) + column.type_name(),
                        .base = postgres_type(column),
@@ -152,7 +155,8 @@ cdc::RowJson Layout::row_format() const {
                        .not_null = !column.nullable,
                        .details = {.labels = column.labels}});
   }
-  return cdc::RowJson(entries, collations.empty() ? "" : '{' + collations + '}');
+  json.end_object();
+  return cdc::RowJson(entries, collations == "{}" ? "" : collations);
 }
 
 // Every clause refers to the names before the statement, so columns can exchange theirs.

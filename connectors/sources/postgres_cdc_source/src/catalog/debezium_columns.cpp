@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <array>
 
-#include <fmt/format.h>
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -110,12 +110,15 @@ void apply_default_expression(std::string_view text, debezium::Column& column) {
 
 std::vector<debezium::Column> debezium_columns(Connection& catalog, Oid table, const std::vector<SourceColumn>& columns,
                                                const std::optional<Numbers>& ids) {
-  std::string given;
-  for (std::size_t i = 0; i < columns.size(); ++i) {
-    append_item(given, fmt::format(R"({{"place":{},"id":{},"name":{},"type":{},"modifier":{}}})", i, ids ? ids->at(i) : 0,
-                                   cdc::json_quote(columns[i].name), columns[i].type, columns[i].modifier));
-  }
-  const Rows rows = catalog.query(kDebeziumColumnsQuery, {std::to_string(table), '[' + given + ']'});
+  const std::string given = cdc::json_text([&](JsonWriter& json) {
+    json.begin_array();
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+      json.begin_object().key("place").number(i).key("id").number(ids ? ids->at(i) : 0).key("name").string(columns[i].name);
+      json.key("type").number(columns[i].type).key("modifier").number(columns[i].modifier).end_object();
+    }
+    json.end_array();
+  });
+  const Rows rows = catalog.query(kDebeziumColumnsQuery, {std::to_string(table), given});
   std::vector<debezium::Column> described;
   for (const SourceColumn& source : columns) {
     const int row = static_cast<int>(described.size());

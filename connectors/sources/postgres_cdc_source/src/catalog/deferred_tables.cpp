@@ -8,7 +8,8 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
+
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/cutover/schema.hpp"
 #include "connectors/lib/postgres/pipeline.hpp"
@@ -55,7 +56,9 @@ std::optional<std::string> describe_observed(Connection& sql, const Observation&
   }
   const std::vector<Rows> results = queries.run_each();
   auto result = results.begin();
-  std::string tables;
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("followed").number(seen.tables.size()).key("tables").begin_array();
   for (const auto& [oid, table] : seen.deferred) {
     const Rows& facts = *result++;
     const Rows& version = *result++;
@@ -68,13 +71,15 @@ std::optional<std::string> describe_observed(Connection& sql, const Observation&
                            fmt::format("table {} can be neither followed nor copied: {}", table->name.sql(), error.what()),
                            {.hint = table->blocked.hint});
     }
-    append_item(tables,
-                fmt::format(R"({{"schema":{},"name":{},"entry":{},"bytes":{},"cure":{},"shape":"{}","version":{},"rows":{}}})",
-                            json_of(table->name.schema), json_of(table->name.name), json_of("ONLY " + table->name.sql()), facts.view(0, 0),
-                            json_of(facts.view(0, 1)), facts.view(0, 2), json_of(version.view(0, 0)), version.view(0, 1)),
-                ",");
+    json.begin_object().key("schema").raw(json_of(table->name.schema)).key("name").raw(json_of(table->name.name));
+    json.key("entry").raw(json_of("ONLY " + table->name.sql())).key("bytes").raw(facts.view(0, 0));
+    json.key("cure").raw(json_of(facts.view(0, 1))).key("shape").string(facts.view(0, 2));
+    json.key("version").raw(json_of(version.view(0, 0))).key("rows").raw(version.view(0, 1)).end_object();
   }
-  return fmt::format(R"({{"followed":{},"tables":[{}],"exclude_columns":[{}]}})", seen.tables.size(), tables, fmt::join(exclusions, ","));
+  json.end_array().key("exclude_columns").begin_array();
+  for (const std::string& exclusion : exclusions) json.raw(exclusion);
+  json.end_array().end_object();
+  return response;
 }
 
 }  // namespace

@@ -5,9 +5,9 @@
 #include <array>
 #include <charconv>
 
-#include <fmt/format.h>
-
 #include <sluice/change/postgres_oids.hpp>
+
+#include "connectors/lib/cdc/json_text.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -95,10 +95,17 @@ bool PartitionBound::is_disjoint_from(const PartitionBound& other) const {
 }
 
 std::string Partition::encode() const {
-  std::string out =
-      fmt::format("[{},{},{},{},{},{}", oid, parent, filenode, static_cast<int>(bound.kind), bound.column, cdc::json_quote(state));
-  for (const BoundValue& value : bound.values) out.append(",").append(value ? cdc::json_quote(*value) : "null");
-  return out + ']';
+  return cdc::json_text([this](JsonWriter& json) {
+    json.begin_array().number(oid).number(parent).number(filenode).number(static_cast<int>(bound.kind)).number(bound.column).string(state);
+    for (const BoundValue& value : bound.values) {
+      if (value) {
+        json.string(*value);
+      } else {
+        json.null();
+      }
+    }
+    json.end_array();
+  });
 }
 
 std::optional<Partition> Partition::decode(JsonValue array) {

@@ -188,6 +188,10 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit
   cdc::Fingerprint order;
   if (table_) order.add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode);
   if (!trimmer_.empty()) order.add("trimmed");
+  std::string source = cdc::json_text([&](JsonWriter& json) {
+    write_source_names(config_, PQdb(sql_.get()), name, json.begin_object());
+    json.key("snapshot").string("true").key("txId").null().key("ts_ms").number(time_us / 1000).key("lsn").number(commit).end_object();
+  });
   return {.rows = std::move(layout.format),
           .topic = config_.whole_transactions ? "" : name.topic(config_),
           .info = {.origin = origin_,
@@ -197,8 +201,7 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit
                    .has_column_ids = table_ != nullptr,
                    .column_ids = layout.column_ids.value_or(Numbers()),
                    .generated = std::move(layout.generated)},
-          .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
-                                time_us / 1000, commit),
+          .source = std::move(source),
           .key = table_ ? key_positions(*table_) : std::vector<std::size_t>(),
           .order = !table_ ? 0 : order.value()};
 }
