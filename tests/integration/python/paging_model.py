@@ -33,12 +33,14 @@ class Api:
     ties: str = "ascending"  # or descending, scattered: the order of the ids that share a time
     times: str = "number"  # or utc, offsets: RFC 3339, with a fraction only if it is not zero
     query: str = "exclusive"  # or inclusive: it compares only the time
+    tokens: str = "places"  # or numbers: page numbers
 
     def __post_init__(self):
         self.rows, self.clock, self.last_id = {}, 1, 0
         self.uncommitted = {}
         self.generation = 0  # older tokens have expired
         self.requests = 0
+        self.largest = 0  # unless it is 0, pages have the requested limit, and one above `largest` is too large
         self.on_request = self.on_fetch = lambda: None
 
     def insert(self, count=1, children=0, tick=1):
@@ -82,6 +84,10 @@ class Api:
 
     def fetch(self, request):
         self.on_fetch()
+        self._take_limit(request)
+        if self.tokens == "numbers":
+            number, rows = request.page_token or 1, self._listing(request)
+            return sluice.Page(self._records(rows[(number - 1) * self.size:number * self.size]), next_token=number + 1 if number * self.size < len(rows) else None)
         if self.paging == "numbered":
             return sluice.fetch_numbered(request.page_token, lambda n: self._records(self._listing(request)[(n - 1) * self.size:n * self.size]))
         rows = self._listing(request)
@@ -91,6 +97,7 @@ class Api:
         return sluice.Page(self._records(rows[:self.size]), next_token=[self.generation, self._place(rows[self.size - 1])] if has_more else None)
 
     def fetch_children(self, request):
+        self._take_limit(request)
         self._count_request()
         if request.parent not in self.rows:
             raise http_error(404)
@@ -98,6 +105,12 @@ class Api:
         end = min(first + self.size, count)
         records = [sluice.Record(f"{request.parent}{request.kind}{n}", topic=request.kind) for n in range(first, end)]
         return sluice.Page(records, next_token=[self.generation, end] if end < count else None)
+
+    def _take_limit(self, request):
+        if self.largest:
+            self.size = request.limit
+            if self.size > self.largest:
+                raise sluice.PageTooLarge("http.invalid_response", "the response is too long")
 
     def _count_request(self):
         self.requests += 1

@@ -9,6 +9,8 @@ import json
 import unittest
 from datetime import timedelta
 
+import sluice
+
 from tests.integration.python.paging_model import Api, http_error
 from tests.integration.python.paging_test import drain_despite_errors, severities, values
 from tests.support.command_line import SOURCE, main
@@ -17,7 +19,8 @@ from tests.support.command_line import SOURCE, main
 class Run:
     def __init__(self, test, variant):
         lookback = timedelta(hours=variant["lookback_hours"]) if "lookback_hours" in variant else None
-        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size", "ties", "times", "query"}}, lookback=lookback)
+        self.api = Api(**{name: variant[name] for name in variant.keys() & {"cursor", "paging", "newest_first", "size", "ties", "times", "query", "tokens"}},
+                       lookback=lookback)
         self.test, self.driver, self.checked = test, self.api.driver(), 0
         self.insert, self.begin, self.commit, self.drain = self.api.insert, self.api.begin, self.api.commit, self.driver.drain
 
@@ -50,6 +53,13 @@ class Run:
                 raise http_error(404)
 
         self.api.on_request, self.drain = fail, lambda: drain_despite_errors(self.driver)
+
+    def refuse_pages_above(self, size):
+        self.api.largest = size
+
+    def poll(self, count):
+        for _ in range(count):
+            self.driver.poll()
 
     def read(self, total, batch, after_poll=lambda: None):
         """Polls until the log has `total` records."""
@@ -86,6 +96,13 @@ class Run:
     def expect_idle(self):
         self.api.requests = 0
         self.test.assertEqual((self.driver.poll(), self.api.requests, self.driver.context.finished), ([], 1, True))
+
+    def expect_page_size(self, size):
+        self.test.assertEqual(self.api.size, size)
+
+    def expect_too_large(self):
+        self.test.assertRaises(sluice.PageTooLarge, self.drain)
+        self.test.assertEqual(self.driver.records, [])
 
     def expect_dead_letters(self, count):
         self.test.assertEqual(len(self.driver.dead_letters), count)

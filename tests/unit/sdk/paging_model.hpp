@@ -47,6 +47,8 @@ struct Api {
   std::optional<Duration> lookback = {};
   TieOrder ties = TieOrder::kAscending;  // of the ids that share a time
   bool is_inclusive = false;             // the query compares only the time
+  bool has_page_numbers = false;         // as its tokens
+  std::int64_t largest = 0;              // unless it is 0, pages have the requested limit, and one above this is too large
   std::map<std::int64_t, Row> rows = {};
   std::map<std::int64_t, Row> uncommitted = {};
   std::int64_t clock = 1;
@@ -87,6 +89,12 @@ struct Api {
 
   Page fetch(const PageRequest& request) {
     on_fetch();
+    take_limit(request.limit);
+    if (has_page_numbers) {
+      const std::int64_t number = request.page_token.empty() ? 1 : std::stoll(request.page_token);
+      const std::vector<Row> all = listing(request);
+      return {.items = items(all, (number - 1) * size), .next_token = number * size < std::ssize(all) ? std::to_string(number + 1) : ""};
+    }
     if (paging == Paging::kNumbered) {
       return fetch_numbered(request.page_token, [&](std::int64_t number) { return items(listing(request), (number - 1) * size); });
     }
@@ -97,6 +105,7 @@ struct Api {
   }
 
   Page fetch_children(const ChildRequest& request) {
+    take_limit(request.limit);
     count_request();
     const auto parent = rows.find(std::stoll(request.parent));
     if (parent == rows.end()) throw http_error(404);
@@ -110,6 +119,12 @@ struct Api {
   }
 
  private:
+  void take_limit(std::int64_t limit) {
+    if (largest == 0) return;
+    size = limit;
+    if (size > largest) throw PageTooLarge("http.invalid_response", "the response is too long");
+  }
+
   void count_request() {
     ++requests;
     on_request();

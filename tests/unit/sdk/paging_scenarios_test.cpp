@@ -30,7 +30,8 @@ Api api_of_variant(Variant variant) {
           .newest_first = variant["newest_first"] == "true",
           .size = std::stoi(variant["size"]),
           .ties = static_cast<TieOrder>(index("ties", {"ascending", "descending", "scattered"})),
-          .is_inclusive = variant["query"] == "inclusive"};
+          .is_inclusive = variant["query"] == "inclusive",
+          .has_page_numbers = variant["tokens"] == "numbers"};
   if (variant.contains("lookback_hours")) api.lookback = std::chrono::hours(std::stoi(variant["lookback_hours"]));
   return api;
 }
@@ -52,6 +53,8 @@ class ScenarioRun {
         {"delete_emitted", [&] { delete_emitted(number(1)); }},
         {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
         {"outage", [&] { outage(number(1), number(2)); }},
+        {"refuse_pages_above", [&] { api_.largest = number(1); }},
+        {"poll", [&] { poll(number(1)); }},
         {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
         {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
         {"restart_after_each_batch", [&] { restart_after_each_batch(number(1), number(2)); }},
@@ -60,6 +63,8 @@ class ScenarioRun {
         {"expect_all", [&] { expect_all(/*once=*/false); }},
         {"expect_all_once", [&] { expect_all(/*once=*/true); }},
         {"expect_idle", [&] { expect_idle(); }},
+        {"expect_page_size", [&] { EXPECT_EQ(api_.size, number(1)); }},
+        {"expect_too_large", [&] { expect_too_large(); }},
         {"expect_dead_letters", [&] { EXPECT_EQ(reading_.dead_letters, number(1)); }}};
     steps.at(words[0])();
     EXPECT_EQ(reading_.conditions(), Texts{});
@@ -85,6 +90,9 @@ class ScenarioRun {
     api_.on_request = [=, this] {
       if (api_.requests >= first && api_.requests < first + length) throw http_error(404);
     };
+  }
+  void poll(int count) {
+    for (int i = 0; i < count; ++i) reading_.poll();
   }
   void read(int total, int batch, bool restarts) {
     for (int polls = 0; std::ssize(reading_.log) < total; ++polls) {
@@ -113,6 +121,11 @@ class ScenarioRun {
     EXPECT_TRUE(!once || std::set(reading_.log.begin(), reading_.log.end()).size() == reading_.log.size());
     for (const auto& [id, row] : api_.rows)
       EXPECT_FALSE((row.is_rejected || row.is_unwanted) && std::ranges::count(reading_.log, row.payload()) > 0);
+  }
+  void expect_too_large() {
+    EXPECT_EQ(reading_.drain(), Texts{});
+    EXPECT_THAT(reading_.errors, ::testing::Contains("http.invalid_response"));
+    reading_.errors.clear();
   }
   void expect_idle() {
     api_.requests = 0;
