@@ -237,6 +237,10 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
         start.plugin_config.url = "s3://lake/tables"
         accepts.objects.wants = ["columns"]
         defaults = [{ edition = 3, batching.flush_interval = "10s" }]
+        url.form = "delta+s3://BUCKET/PREFIX"
+        url.schemes."delta+s3".settings.url = "s3://{host}/{path}"
+        url.schemes."delta+file".settings.url = "file:///{path}"
+        url.from_files.table = "{table}"
     """
 
     def open(self) -> None:
@@ -248,7 +252,9 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
             os.environ["SSL_CERT_FILE"] = str(self.settings.tls.ca_file)
         self.root = self.settings.directory.absolute().as_uri() if self.settings.directory else self.settings.url.removesuffix("/")
         self.options = self.settings.s3.options(self.settings.timeout) if self.root.startswith("s3://") else {}
-        root = sluice.check_connectivity(self.context, self.settings.connect, lambda: Table(self.root, self.options))
+
+    def connect(self) -> None:
+        root = Table(self.root, self.options)
         if root.stored and self.settings.table:
             raise sluice.ConfigError("/table", f"{self.root} is a table itself", hint="remove `table`")
         self.tables = {self.root: root} if root.stored else {}
