@@ -117,6 +117,7 @@ bool FileReader::load() {
   loaded_rows_ += cursor_.rows.length;
   view_.emplace(cursor_.schema, cursor_.rows, nanoseconds_.reader != nullptr ? &nanoseconds_.rows : nullptr);
   if (table_schema_.empty()) describe_rows();
+  if (!partitions_.empty()) view_->write_template(partition_json_);
   return true;
 }
 
@@ -150,7 +151,7 @@ std::vector<std::string_view> FileReader::json_nulls() const {
 
 std::string_view FileReader::json() {
   json_.clear();
-  view_->append_row(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), partition_json_, scratch_, json_);
+  view_->append(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);
   return json_;
 }
 

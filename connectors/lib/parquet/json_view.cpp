@@ -9,6 +9,7 @@
 #include <cmath>
 #include <cstring>
 #include <stdexcept>
+#include <utility>
 
 #include <sluice/base64.hpp>
 #include <sluice/json_writer.hpp>
@@ -87,7 +88,6 @@ int take_parameter(std::string_view& text, int fallback) {
 JsonView::JsonView(const ArrowSchema& schema, const ArrowArray& array, const ArrowArray* nanoseconds)
     : array_(&array), nanoseconds_(nanoseconds), name_(schema.name != nullptr ? schema.name : "") {
   if (!is_utf8(name_)) throw std::runtime_error("a column name is not valid UTF-8");
-  append_json_string(name_, quoted_name_);
   read_format(schema.format);
   const std::string_view extension = extension_name(schema.metadata);
   if (form_ == Form::kText && extension == "arrow.json") form_ = Form::kJson;
@@ -99,6 +99,15 @@ JsonView::JsonView(const ArrowSchema& schema, const ArrowArray& array, const Arr
   for (std::int64_t i = 0; i < schema.n_children; ++i) {
     children_.emplace_back(*schema.children[i], *array.children[i], nanoseconds != nullptr ? nanoseconds->children[i] : nullptr);
   }
+  if (form_ == Form::kStruct) write_template("{}");
+}
+
+void JsonView::write_template(std::string_view last_members) {
+  after_values_.clear();
+  JsonWriter json(after_values_, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (JsonView& member : children_) member.before_value_ = std::exchange(json.key(member.name_).next_value(), {});
+  json.raw_members(last_members).end_object();
 }
 
 void JsonView::read_format(std::string_view format) {
@@ -318,17 +327,13 @@ void JsonView::append_quoted(std::int64_t slot, std::string& out) const {
   out += '"';
 }
 
-void JsonView::write_members(std::int64_t slot, JsonDocument& scratch, JsonWriter& json) const {
-  for (const JsonView& member : children_) member.append(slot, scratch, json.raw_key(member.quoted_name_).next_value());
-}
-
 void JsonView::append_container(std::int64_t slot, JsonDocument& scratch, std::string& out) const {
-  JsonWriter json(out, JsonWriter::Text::kUnchecked);
   if (form_ == Form::kStruct) {
-    write_members(slot, scratch, json.begin_object());
-    json.end_object();
+    for (const JsonView& member : children_) member.append(slot, scratch, out.append(member.before_value_));
+    out += after_values_;
     return;
   }
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
   const JsonView& element = children_[0];
   const bool is_object = form_ == Form::kMap && element.children_[0].form_ == Form::kText;
   is_object ? json.begin_object() : json.begin_array();
@@ -348,13 +353,6 @@ void JsonView::append_container(std::int64_t slot, JsonDocument& scratch, std::s
     }
   }
   is_object ? json.end_object() : json.end_array();
-}
-
-void JsonView::append_row(std::int64_t index, std::string_view more, JsonDocument& scratch, std::string& out) const {
-  if (form_ != Form::kStruct || is_null(index)) return append(index, scratch, out);
-  JsonWriter json(out, JsonWriter::Text::kUnchecked);
-  write_members(index + array_->offset, scratch, json.begin_object());
-  json.raw_members(more).end_object();
 }
 
 bool JsonView::is_null(std::int64_t index) const {

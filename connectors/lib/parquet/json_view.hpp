@@ -8,7 +8,6 @@
 
 #include <sluice/change/type.hpp>
 #include <sluice/json_document.hpp>
-#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/parquet/bridge.h"
 
@@ -22,8 +21,9 @@ class JsonView {
 
   // `scratch` is used to check embedded JSON.
   void append(std::int64_t index, JsonDocument& scratch, std::string& out) const;
-  // Appends a value of a struct, with the members of the compact JSON object `more` after its own.
-  void append_row(std::int64_t index, std::string_view more, JsonDocument& scratch, std::string& out) const;
+  // Makes each value of a struct end with the members of the compact JSON object `last_members`.
+  // It writes the JSON between the values once, which is faster than a JsonWriter for each row.
+  void write_template(std::string_view last_members);
   // The member of a struct with that name, or null.
   [[nodiscard]] const JsonView* member(std::string_view name) const;
   // The members of a struct whose value is the JSON document `null`. append writes it like a missing value.
@@ -68,13 +68,13 @@ class JsonView {
   void append_real(std::int64_t slot, std::string& out) const;
   void append_text(std::int64_t slot, JsonDocument& scratch, std::string& out) const;
   void append_quoted(std::int64_t slot, std::string& out) const;
-  void write_members(std::int64_t slot, JsonDocument& scratch, JsonWriter& json) const;
   void append_container(std::int64_t slot, JsonDocument& scratch, std::string& out) const;
 
   const ArrowArray* array_;
   const ArrowArray* nanoseconds_;
   std::string_view name_;
-  std::string quoted_name_;
+  std::string before_value_;  // of a struct's member
+  std::string after_values_;  // of a struct
   Form form_ = Form::kNull;
   Layout layout_ = Layout::kFixed;
   std::int64_t width_ = 0;  // the bytes of a value or an offset, or the elements of a list of fixed size

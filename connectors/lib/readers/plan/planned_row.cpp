@@ -2,6 +2,7 @@
 #include "connectors/lib/readers/plan/planned_row.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/json_writer.hpp>
 #include <sluice/values/widening.hpp>
@@ -26,7 +27,7 @@ void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
   for (std::size_t index = 0; index < columns.size(); ++index) {
     const PlanColumn* const column = columns[index];
     if (!column->name) continue;
-    fields_.push_back({.index = index, .column = column, .verbatim = verbatim_kind(*column), .quoted_name = json_quoted(*column->name)});
+    fields_.push_back({.index = index, .column = column, .verbatim = verbatim_kind(*column)});
     const auto found = column->original.empty() ? columns.end() : std::ranges::find(columns, column->original, &PlanColumn::source);
     if (found != columns.end()) fields_.back().original = found - columns.begin();
     names_.push_back(*column->name);
@@ -34,12 +35,21 @@ void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
   }
   cell_fields_ = fields_.size();
   if (const PlanColumn* const column = values_ != nullptr ? values_->plan().file_column() : nullptr) {
-    fields_.push_back({.column = column, .quoted_name = json_quoted(*column->name)});
+    fields_.push_back({.column = column});
     fields_.back().cell = {blocks::CellKind::kQuoted, values_->label()};
     names_.push_back(*column->name);
     named.push_back(column);
   }
   description_ = describe_columns(values_ != nullptr ? values_->plan().table() : "", named);
+  write_template();
+}
+
+void PlannedRow::write_template() {
+  after_values_.clear();
+  JsonWriter json(after_values_);
+  json.begin_object();
+  for (Field& field : fields_) field.before_value = std::exchange(json.raw_key(json_quoted(*field.column->name)).next_value(), {});
+  json.end_object();
 }
 
 void PlannedRow::set(std::span<const CsvCell> cells) {
@@ -63,10 +73,8 @@ void PlannedRow::set(std::span<const CsvCell> cells) {
 
 std::string_view PlannedRow::text() {
   json_.clear();
-  JsonWriter json(json_, JsonWriter::Text::kUnchecked);
-  json.begin_object();
-  for (const Field& field : fields_) append_json_cell(field.cell, json.raw_key(field.quoted_name).next_value());
-  json.end_object();
+  for (const Field& field : fields_) append_json_cell(field.cell, json_.append(field.before_value));
+  for (const char c : after_values_) json_ += c;
   return json_;
 }
 

@@ -34,16 +34,20 @@ class PlannedRow final : public CellRow {
     const PlanColumn* column = nullptr;
     blocks::CellKind verbatim = blocks::CellKind::kNull;
     blocks::Cell cell = {};
-    std::string quoted_name = {};
+    std::string before_value = {};
     std::string scratch = {};
     std::optional<std::size_t> original = {};  // the index of PlanColumn::original
   };
+
+  // Writes the JSON between the values once, which is faster than a JsonWriter for each row.
+  void write_template();
 
   PlannedValues* values_;
   std::vector<Field> fields_;
   std::size_t cell_fields_ = 0;  // the file column follows them
   std::vector<std::string> names_;
   std::string description_;
+  std::string after_values_ = "{}";
   std::string json_;
   std::size_t bytes_ = 0;
 };
