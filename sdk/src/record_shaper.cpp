@@ -71,6 +71,13 @@ std::optional<std::int64_t> event_time_of(JsonValue value) {
   return std::nullopt;
 }
 
+// A member's own name may have dots too.
+JsonValue field_at_path(JsonValue object, std::string_view path) {
+  const std::size_t dot = path.find('.');
+  if (object[path].exists() || dot == std::string_view::npos) return object[path];
+  return field_at_path(object[path.substr(0, dot)], path.substr(dot + 1));
+}
+
 }  // namespace
 
 RecordShaper::RecordShaper(const RecordShape& shape)
@@ -90,7 +97,7 @@ SourceRecord RecordShaper::complete(SourceRecord record) {
       read_key(object);
       if (!record.key) record.key = key_;
     }
-    const JsonValue time = time_field_.empty() || record.origin_timestamp_us != 0 ? JsonValue() : object[time_field_];
+    const JsonValue time = time_field_.empty() || record.origin_timestamp_us != 0 ? JsonValue() : field_at_path(object, time_field_);
     if (time.exists() && !time.is_null()) {
       const std::optional<std::int64_t> time_us = event_time_of(time);
       if (!time_us)

@@ -23,8 +23,8 @@ struct RecordShape {
   RecordKind kind = RecordKind::kUndeclared;
   // The top-level fields of the key, separated by commas. They become the record's key unless it has one, and the primary key of rows.
   std::string_view key = {};
-  // The top-level field with the event time: RFC 3339 text, in UTC if it has no offset, or seconds, milliseconds, microseconds or
-  // nanoseconds since 1970. A record may lack it.
+  // The field with the event time, such as `meta.updated`: RFC 3339 text, in UTC if it has no offset, or seconds, milliseconds,
+  // microseconds or nanoseconds since 1970. A record may lack it.
   std::string_view time = {};
   // Types of fields, separated by commas, as in docs/reference/column-types.md. Sinks infer the other fields' types.
   std::string_view columns = {};

@@ -69,6 +69,14 @@ def time_to_us(value: Any) -> int | None:
     return (start - _EPOCH) // timedelta(microseconds=1) + int(seconds or 0) * 1_000_000 + int(fraction[:6].ljust(6, "0"))
 
 
+def _field_at_path(fields: Any, path: str) -> Any:
+    """A member's own name may have dots too."""
+    if not isinstance(fields, Mapping):
+        return None
+    first, dot, rest = path.partition(".")
+    return fields.get(path) if path in fields or not dot else _field_at_path(fields.get(first), rest)
+
+
 class RecordShape(abc.ABC):
     """The base of the four kinds of records."""
 
@@ -101,7 +109,7 @@ class _JsonShape(RecordShape):
         `key` names top-level fields, in a list or separated by commas. They become the record's key unless it has one, and the primary key of
         rows. A source whose key depends on its settings declares only the kind.
 
-        `time` names the top-level field with the event time: RFC 3339 text, in UTC if it has no offset, or seconds, milliseconds, microseconds
+        `time` names the field with the event time, such as `meta.updated`: RFC 3339 text, in UTC if it has no offset, or seconds, milliseconds, microseconds
         or nanoseconds since 1970. A record may lack it.
 
         `columns` gives the types of fields, as in docs/reference/column-types.md. Sinks infer the other fields' types.
@@ -167,8 +175,8 @@ class _JsonShape(RecordShape):
             raise RecordError(_REJECTED, "the item is not a JSON object")
         key = self.key_of(fields) if self.key else None
         time_us: int | None = record.event_time_us
-        if self.time and not time_us and fields.get(self.time) is not None:
-            if (time_us := time_to_us(fields[self.time])) is None:
+        if self.time and not time_us and (time := _field_at_path(fields, self.time)) is not None:
+            if (time_us := time_to_us(time)) is None:
                 raise RecordError(_REJECTED, f'the time field "{self.time}" is neither RFC 3339 text nor a number since 1970')
             time_us = max(time_us, 0)
         return _copy(record, key if record.key is None else record.key, time_us or 0, Format.JSON)

@@ -164,6 +164,7 @@ class PagedSource::Reader {
 
   Page fetch_items(const PageRequest& request) {
     Page page = source_.fetch(request);
+    follows_token_ = !page.next_token.empty();
     const bool has_cursors = !page.items.empty() && page.items.front().cursor;
     const bool stores_tokens = options_.bookmarks || options_.newest_first || (!has_cursors && !mark().cursor);
     if (stores_tokens) items_.sizer.check_stored_tokens(request.page_token, page);
@@ -178,11 +179,13 @@ class PagedSource::Reader {
 
   // A new listing continues at the acknowledged position, as after a restart.
   void start_listing(Level& level) {
+    const bool is_children = &level == &children_;
+    if (level.listing && (is_children || !options_.bookmarks)) context_.clear_condition(detail::kStuckCode, is_children ? "children" : "");
     PagingOptions options = options_;
     options.page_size = level.listing_size = level.sizer.size();
     const auto fetch_now = [this](const PageRequest& request) { return fetch_items(request); };
     const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
-    if (&level == &children_) {
+    if (is_children) {
       const auto fetch_next = [this](const ChildRequest& request) {
         return replay_.respond(request, [this](const ChildRequest& asked) { return fetch_children(asked); });
       };
@@ -221,7 +224,7 @@ class PagedSource::Reader {
     if (level.page.size() < level.page.capacity() / 2) level.page.shrink_to_fit();
     level.reported = 0;
     level.due_ns = loaded.is_idle ? time_after_ns(context_.monotonic_ns(), options_.poll_interval) : 0;
-    level.sizer.grow(/*may_restart=*/loaded.is_idle || options_.bookmarks || &level == &children_);
+    level.sizer.grow(/*may_restart=*/loaded.is_idle || !follows_token_ || options_.bookmarks || &level == &children_);
     return true;
   }
 
@@ -278,6 +281,7 @@ class PagedSource::Reader {
   Progress acknowledged_;  // everything before it is in the log
   Progress staged_;        // the same once the batch in flight is acknowledged
   bool forgets_ = false;
+  bool follows_token_ = false;  // the last page of items had a next token
   std::vector<Header> headers_;
 };
 

@@ -62,6 +62,10 @@ class Shapes(unittest.TestCase):
         for value, time in (Decimal("1772366400.25"), NOON + 250_000), ("2026-03-01", NOON - 12 * 3600 * 10**6), (None, 0), ("1960-01-01", 0):
             self.assertEqual(self.records(sluice.Objects(time="at"), {"at": value}).event_time_us, time, value)
 
+    def test_a_nested_time(self):
+        for fields, time in ({"meta": {"at": NOON}}, NOON), ({"meta.at": NOON}, NOON), ({"meta": 1}, 0):
+            self.assertEqual(self.records(sluice.Objects(time="meta.at"), fields).event_time_us, time, fields)
+
     def test_a_record_without_the_shape_is_a_dead_letter(self):
         bad = [({}, "key field"), ({"id": None}, "key field"), ({"id": [1]}, "key field"), ([1], "not a JSON object"), ("{", "not JSON"),
                *(({"id": 1, "at": at}, "time field") for at in ("yesterday", "1772366400", "2026-02-30", True, {}, 10**19))]
@@ -153,6 +157,21 @@ class PageSize(unittest.TestCase):
         driver = source_of(fetch)
         self.assertRaises(sluice.PageTooLarge, driver.drain)
         self.assertEqual(driver.records, [])
+
+    def test_a_page_grows_back_during_a_backlog(self):
+        failures, limits = [sluice.PageTooLarge("test.large", "too large")] * 2, []
+
+        def fetch(request):
+            if failures:
+                raise failures.pop()
+            limits.append(request.limit)
+            return [sluice.Record(str(n), cursor=n) for n in range((request.after or 0) + 1, (request.after or 0) + 1 + request.limit)]
+
+        driver = source_of(fetch)
+        for _ in range(40):
+            driver.poll()
+        self.assertLess(limits[0], limits[-1])
+        self.assertEqual(limits[-1], 500)
 
     def test_the_warning_of_a_small_page_ends_when_it_has_grown(self):
         failures = [sluice.PageTooLarge("test.large", "too large")] * 8

@@ -2,6 +2,7 @@
 // Pages shrink while their responses are too large, and lose no item.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
@@ -72,6 +73,31 @@ TEST_F(PagingSizes, ShrinkAndGrowBack) {
   EXPECT_FALSE(read(60));
   EXPECT_EQ(read_, count_);
   EXPECT_EQ(last_limit_, 16U);
+}
+
+TEST_F(PagingSizes, GrowBackDuringABacklog) {
+  list_by_cursor();
+  count_ = 100'000;
+  ASSERT_FALSE(source_->open(kConfig));
+  EXPECT_FALSE(read(40));
+  EXPECT_EQ(last_limit_, 16U);
+}
+
+TEST_F(PagingSizes, EndTheWarningOfASmallPage) {
+  int failures = 4;  // the first one meets the connectivity check
+  SizedSource::list = [&](const PageRequest& request) {
+    if (failures-- > 0) throw PageTooLarge("http.invalid_response", "too large");
+    Page page;
+    for (std::uint32_t id = 0; id < std::min(request.limit, 3U); ++id)
+      page.items.push_back({.cursor = Cursor::timestamp(5, id), .payload = std::to_string(id)});
+    return page;
+  };
+  ASSERT_FALSE(source_->open(kConfig));
+  EXPECT_FALSE(read(6));
+  EXPECT_EQ(source_.host().conditions().size(), 1U);
+  EXPECT_FALSE(read(20));
+  EXPECT_EQ(read_, 3);
+  EXPECT_TRUE(source_.host().conditions().empty());
 }
 
 TEST_F(PagingSizes, ShrinkInsideAListingOfTokens) {

@@ -89,6 +89,14 @@ TEST(RecordShape, ReadsATimeInEveryUnit) {
   }
 }
 
+constexpr RecordShape kShapeWithANestedTime{.kind = RecordKind::kObjects, .time = "meta.at"};
+
+TEST(RecordShape, FindsANestedTime) {
+  for (const char* payload : {R"({"meta":{"at":2}})", R"({"meta.at":2})"})
+    EXPECT_EQ(emit_shaped<kShapeWithANestedTime>({.payload = payload}).records.at(0).origin_timestamp_us, 2'000'000) << payload;
+  EXPECT_EQ(emit_shaped<kShapeWithANestedTime>({.payload = R"({"meta":1})"}).records.at(0).origin_timestamp_us, 0);
+}
+
 TEST(RecordShape, RejectsAnItemOfAnotherShape) {
   const std::map<std::string, std::string> reasons{{"[1]", "not a JSON object"},
                                                    {"{", "JSON"},

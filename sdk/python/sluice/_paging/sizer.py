@@ -32,7 +32,7 @@ class PageSizer:
     def __init__(self, size: int) -> None:
         self._full = self.size = size
         self._pages = 0  # since the last change
-        self._has_numbers = False
+        self._has_numbers = self._follows_token = False
         self._too_large: PageTooLarge | None = None
 
     def shrink(self, error: PageTooLarge) -> bool:
@@ -44,9 +44,9 @@ class PageSizer:
         return True
 
     def grow(self, may_restart: bool) -> None:
-        """Counts a loaded page. The size changes only if the listing `may_restart`."""
+        """Counts a loaded page. The size changes only if the listing `may_restart` or follows no token."""
         self._pages += 1
-        if self.size != self._full and self._pages >= _PAGES_BEFORE_GROWTH and may_restart:
+        if self.size != self._full and self._pages >= _PAGES_BEFORE_GROWTH and (may_restart or not self._follows_token):
             self.size, self._pages = min(2 * self.size, self._full), 0
 
     def guard(self, fetch: Callable[[Any], Any], newest_first: bool = False) -> Callable[[Any], Any]:
@@ -56,7 +56,9 @@ class PageSizer:
         """
         def guarded(request: PageRequest | ChildRequest) -> Any:
             result = read_fully(fetch(request))
-            if any(map(_is_number, _stored_tokens(request, result if isinstance(result, Page) else Page(result or []), newest_first))):
+            page = result if isinstance(result, Page) else Page(result or [])
+            self._follows_token = page.next_token is not None
+            if any(map(_is_number, _stored_tokens(request, page, newest_first))):
                 size, self.size, self._has_numbers = self.size, self._full, True
                 if self._too_large is not None and size != self._full:
                     raise self._too_large
