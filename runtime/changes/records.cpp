@@ -55,7 +55,8 @@ bool has_position(const RecordView& record) {
 bool is_protocol_header(std::string_view name) {
   constexpr std::array kNames{cdc::kColumnsHeader,        cdc::kGenerationHeader,  cdc::kSlotHeader,     cdc::kTableHeader,
                               cdc::kMarkerHeader,         cdc::kValuesHeader,      cdc::kPositionHeader, cdc::kCaptureHeader,
-                              cdc::kConnectColumnsHeader, cdc::kTableSchemaHeader, cdc::kBulkHeader,     cdc::kRepeatHeader};
+                              cdc::kConnectColumnsHeader, cdc::kTableSchemaHeader, cdc::kBulkHeader,     cdc::kRepeatHeader,
+                              cdc::kWholeRowHeader};
   return name.starts_with("__debezium.") || std::ranges::count(kNames, name) > 0;
 }
 

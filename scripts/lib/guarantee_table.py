@@ -17,7 +17,6 @@ WITHOUT_DATA = {"random_source", "null_sink"}
 OF_SOURCES = {
     "equal equal equal": "Inserts, updates and deletes",
     "equal equal explained": "Inserts and updates; `check` says that deletes are missing",
-    "equal explained explained": "Inserts and updates; `check` says that removed fields and deletes are missing",
     "explained - explained": "Inserts; `check` says that updates and deletes are missing",
     "- - -": "Each record that the source reads",
 }

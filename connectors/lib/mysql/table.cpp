@@ -49,6 +49,13 @@ void describe_values(Column& column, const ColumnType& type, std::string_view co
   column.storage.nests = true;
 }
 
+// SHOW COLUMNS reads the same for this default as for none.
+bool has_empty_default(std::string_view create_statement, const Column& column) {
+  const std::size_t start = create_statement.find(fmt::format("\n  {} ", column.quoted));
+  if (start == std::string_view::npos) return false;
+  return create_statement.substr(start, create_statement.find('\n', start + 1) - start).find(" DEFAULT ''") != std::string_view::npos;
+}
+
 }  // namespace
 
 Statements Table::queries(const Connection& sql, std::string_view name, Use use) {
@@ -85,7 +92,10 @@ Table::Table(Connection& sql, std::string_view name, Use use) : name_(name), quo
     if (row[1] == "longtext" && create_.find(fmt::format("json_valid({})", column.column.quoted)) != std::string::npos)
       column.type.name = "json";
     describe_values(column.column, column.type, row.at(8));
-    columns_[lower_case(row[0])] = std::move(column);
+    const Definition& stored = columns_[lower_case(row[0])] = std::move(column);
+    const bool may_write = row.at(7).find("insert") != std::string::npos && row[7].find("update") != std::string::npos;
+    if (stored.nullable && may_write && row[5].empty() && row[6].empty() && !has_empty_default(create_, stored.column))
+      optional_columns_.push_back(&stored.column);
     if (row.at(2).ends_with("_ci") && (row.at(4) == "PRI" || row.at(4) == "UNI")) case_insensitive_key_ = true;
   }
   for (auto& [lower_name, each] : columns_) each.column.originals = find(values::original_column(each.column.name));

@@ -48,6 +48,7 @@ class Table final : public sql::PlannedTable {
   [[nodiscard]] const Column* column(std::string_view name) const override { return find(name); }
   // Empty unless the primary key has only whole columns.
   [[nodiscard]] const std::vector<std::string>& key_names() const override { return key_names_; }
+  [[nodiscard]] std::span<const Column* const> optional_columns() const override { return optional_columns_; }
   [[nodiscard]] const Definition* definition(std::string_view name) const;
   [[nodiscard]] bool has_text_column(std::string_view name) const;
   [[nodiscard]] const Definitions& definitions() const { return columns_; }
@@ -68,6 +69,7 @@ class Table final : public sql::PlannedTable {
   Definitions columns_;
   std::map<std::string, Key> unique_indexes_;
   std::vector<std::string> key_names_;
+  std::vector<const Column*> optional_columns_;
   bool case_insensitive_key_ = false;
 };
 

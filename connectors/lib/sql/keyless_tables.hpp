@@ -22,12 +22,21 @@ class KeylessTables {
   void admit(const rows::Description* keyless, std::string_view table) {
     const TableSchema source{.has_database_text = keyless != nullptr && (keyless->is_from_database || !keyless->table.empty())};
     if (rows_.admit(keyless != nullptr ? &source : nullptr, table)) return;
-    const std::string text = "table " + std::string(table) + " has no primary key to upsert by";
-    if (keyless == nullptr) throw ConnectorError(setup_error_, text, {.hint = kHint});
-    throw ConfigError("/key_columns", text, kHint);
+    if (keyless == nullptr) throw ConnectorError(setup_error_, no_key_text(table), {.hint = kHint});
+    throw ConfigError("/key_columns", no_key_text(table), kHint);
+  }
+
+  // For rows whose source has declared a key.
+  [[noreturn]] void refuse_keyed_rows(std::string_view table) const {
+    throw ConnectorError(
+        setup_error_, no_key_text(table),
+        {.hint = std::string(kHint) + " If the job filled this table under an earlier `edition`, its rows lack the key: go back to that "
+                                      "edition, or set `table` to a new name and run `sluice state reset` to read everything again."});
   }
 
  private:
+  static std::string no_key_text(std::string_view table) { return "table " + std::string(table) + " has no primary key to upsert by"; }
+
   static constexpr const char* kHint =
       R"(Add a primary key, set `key_columns` to the columns of a unique index, or set `mode = "insert"`.)";
 

@@ -20,6 +20,7 @@ class RecordDecoder {
 
   // The configured table, or else `fallback`.
   [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return settings_.table_or(fallback); }
+  [[nodiscard]] std::string_view record_error() const { return dialect_.record_error; }
   // Returns null if the record needs no change. Advances `applied`. The caller may edit the result, which is valid until the next call.
   [[nodiscard]] RowChange* decode(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Adds a key column to `match` of the last result, from its values or else from the record's key. `name` must outlive the result.

@@ -67,6 +67,7 @@ void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
   // A database's row with a record key comes from a table that has a key.
   const bool is_keyless = lacks_key && !record.is_tombstone() && !(row_->is_from_database && record.has_key());
   if (!is_keyless && tables_.find(change) == nullptr) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  if (!row_->key.empty()) keyless_.refuse_keyed_rows(change.table);
   keyless_.admit(is_keyless ? row_ : nullptr, change.table);
   change.operation = ChangeOperation::kInsert;
 }
@@ -78,6 +79,19 @@ void RowPreparer::adapt_without_record_key(RowChange& change, std::size_t fields
   adapt_table(change);
   change.values.insert(change.values.end(), added.begin(), added.end());
   change.match = std::move(match);
+}
+
+void RowPreparer::clear_absent_fields(RowChange& change) {
+  if (change.operation != ChangeOperation::kUpsert || !settings_.payload_column.empty() || settings_.load.has_plan()) return;
+  const PlannedTable* const table = tables_.find(change);
+  if (table == nullptr) return;
+  present_.clear();
+  for (const Field& field : change.values) present_.push_back(table->column(field.name));
+  std::ranges::sort(present_);
+  for (const Column* const column : table->optional_columns()) {
+    if (std::ranges::binary_search(present_, column) || !whole_row_.covers(column->name)) continue;
+    change.values.push_back({.name = *absent_names_.insert(column->name).first, .value = null_});
+  }
 }
 
 bool RowPreparer::prepare(const Record& record, RowChange& change) {
@@ -110,6 +124,8 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   const bool plans_record_key = settings_.infer_types || (database_.plans_record_key && !key_.empty());
   if (key_.empty() && settings_.mode == Mode::kUpsert) choose_upsert_key(record, change);
   if (settings_.mode != Mode::kInsert) upserts::reject_hidden_key(record, key_);
+  whole_row_.read(record);
+  if (record.is_tombstone()) whole_row_.check_tombstone(record, key_, decoder_.record_error());
   const std::size_t fields = change.values.size();
   if (!settings_.follow_description || change.operation != ChangeOperation::kInsert) {
     for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1 && !settings_.follow_description);
@@ -117,6 +133,7 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   if (!order_.admit(record, change, key_)) return false;
   if (record.is_tombstone()) return true;
   plans_record_key || change.values.size() == fields ? adapt_table(change) : adapt_without_record_key(change, fields);
+  if (whole_row_.is_set()) clear_absent_fields(change);
   return true;
 }
 

@@ -12,6 +12,7 @@
 #include "connectors/lib/sql/record_decoder.hpp"
 #include "connectors/lib/sql/stored_names.hpp"
 #include "connectors/lib/sql/table_planner.hpp"
+#include "connectors/lib/sql/whole_row.hpp"
 
 namespace sluice::sql {
 
@@ -65,6 +66,7 @@ class RowPreparer {
   void choose_upsert_key(const Record& record, RowChange& change);
   // Plans as if the row had only its first fields, and no key.
   void adapt_without_record_key(RowChange& change, std::size_t fields);
+  void clear_absent_fields(RowChange& change);
 
   const Database database_;
   const SinkSettings& settings_;
@@ -79,6 +81,11 @@ class RowPreparer {
   const rows::Description* row_ = nullptr;
   std::vector<std::string> key_;  // of the current row; a copy, because adapting the table would invalidate the names
   std::set<std::pair<std::string, std::string>> reloaded_;  // the schemas and tables of this transaction
+  WholeRow whole_row_;
+  std::vector<const Column*> present_;  // of the current row
+  std::set<std::string> absent_names_;  // they outlive a table's definition
+  JsonDocument constant_;
+  const JsonValue null_ = constant_.parse("null");
   KeylessTables keyless_{context_, database_.setup_error, settings_.requires_keys()};
 };
 

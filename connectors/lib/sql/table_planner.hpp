@@ -4,6 +4,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,8 @@ class PlannedTable {
   [[nodiscard]] virtual const Column* column(std::string_view name) const = 0;
   // Empty if there is none.
   [[nodiscard]] virtual const std::vector<std::string>& key_names() const = 0;
+  // The columns that are null in a new row without their fields, and that the sink may write.
+  [[nodiscard]] virtual std::span<const Column* const> optional_columns() const { return {}; }
 };
 
 using tables::PlanRules;

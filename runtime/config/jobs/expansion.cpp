@@ -135,7 +135,10 @@ void add_topic_options(Tree& source, Tree options, std::vector<Finding>& finding
 std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
                                                   std::vector<Finding>& findings) {
   ExpandedJob out;
-  JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon), .owns_stream = true};
+  JobSpec spec{.unique_name = "sluice_" + job.name,
+               .limits_retention = may_limit_retention(job, daemon),
+               .owns_stream = true,
+               .edition = job.edition};
   for (const JobFile::End& end : job.ends) {
     const bool is_source = &end == &job.ends.front();
     const auto plugin =

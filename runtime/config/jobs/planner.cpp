@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
+#include <sluice/change/headers.hpp>
 
 #include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/jobs/event_plan.hpp"
@@ -61,14 +62,32 @@ void describe_key_field(JobDeclaration& source, const std::string& field) {
   offer["transforms"].emplace_array().emplace_back(json::object{{"type", "add_fields"}, {"fields", std::move(fields)}});
 }
 
+bool sends_whole_rows(const JobDeclaration& source, std::int64_t edition) {
+  return edition >= 4 && !source.key_setting.empty() && source.produces == RecordKind::kRows;
+}
+
+// Makes the offer `columns` mark each row as whole, in the step that describes it if there is one.
+void mark_whole_rows(JobDeclaration& source) {
+  const json::object step{{"type", "add_fields"}, {"fields", json::object{{fmt::format("$headers.{}", cdc::kWholeRowHeader), "true"}}}};
+  json::value& transforms = source.offers["columns"].file["transforms"];
+  json::array& steps = transforms.is_array() ? transforms.get_array() : transforms.emplace_array();
+  json::object* const last = steps.empty() ? nullptr : steps.back().if_object();
+  if (last != nullptr && last->size() == step.size() && last->contains("fields") && (*last)["type"] == "add_fields") {
+    merge_patch(*last, step);
+  } else {
+    steps.emplace_back(step);
+  }
+}
+
 // The source with what it can offer under the user's settings.
-JobMember adapt_to_settings(JobMember source) {
+JobMember adapt_to_settings(JobMember source, std::int64_t edition) {
   JobDeclaration& declaration = source.declaration;
   json::object settings = underlying_settings(source);
   merge_patch(settings, source.settings);
   const json::value key = settings[declaration.key_setting];
   if (key.is_string() && key != settings_of(declaration.start)[declaration.key_setting])
     describe_key_field(declaration, std::string(key.get_string()));
+  if (sends_whole_rows(declaration, edition)) mark_whole_rows(declaration);
   std::erase_if(declaration.offers, [&](const auto& offer) { return !has_settings(settings, offer.second.when); });
   return source;
 }
@@ -240,12 +259,16 @@ bool stores_points(const JobMember& source, const JobMember& sink) {
   return offer != source.declaration.offers.end() && std::ranges::count(offer->second.sinks, sink.connector.id) > 0;
 }
 
-// Rows cannot express a delete. Without described columns, an upsert into a SQL table also keeps the fields that a row lacks.
-std::string missed_changes(const JobMember& source, const JobMember& sink, const SinkTerms& terms) {
+// Rows cannot express a delete. A SQL sink, which has `key_columns`, also keeps the fields that an undescribed row lacks, unless the row
+// is marked as whole. The other sinks replace the row.
+std::string missed_changes(const JobSpec& job, const JobMember& sink, const SinkTerms& terms) {
+  const JobMember& source = job.source;
   if (source.declaration.produces != RecordKind::kRows || terms.kind == RecordKind::kChanges || terms.wants("row_changes")) return {};
-  const std::string_view missed = source.declaration.misses_updates        ? "updates or deletes"
-                                  : source.declaration.key_setting.empty() ? "deletes"
-                                                                           : "removed fields or deletes";
+  const bool keeps_fields = !source.declaration.key_setting.empty() && !sends_whole_rows(source.declaration, job.edition) &&
+                            setting_schemas(sink.connector).contains("key_columns");
+  const std::string_view missed = source.declaration.misses_updates ? "updates or deletes"
+                                  : keeps_fields                    ? "removed fields or deletes"
+                                                                    : "deletes";
   return fmt::format("{} does not send {}, so {} can keep outdated rows.", source.connector.id, missed, sink.connector.id);
 }
 
@@ -271,7 +294,7 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   const bool uses_keys = terms.kind >= RecordKind::kRows || stores_points(job.source, sink);
   PlannedSink planned{.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
   const bool is_log = planned.ignores_keys && !sink.settings.contains("mode");  // the user's mode can use keys, as `update` does
-  planned.note = is_log ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job.source, sink, terms);
+  planned.note = is_log ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job, sink, terms);
   return planned;
 }
 
@@ -313,7 +336,7 @@ bool takes_changes(const JobMember& source, const JobMember& sink) {
 }
 
 Result<PlannedJob> plan_connectors(const JobSpec& job) {
-  const JobMember source = adapt_to_settings(job.source);
+  const JobMember source = adapt_to_settings(job.source, job.edition);
   SLUICE_TRY(SinkTerms first, agree_terms(source, job.sinks.front(), layout_in(source, source.settings)));
   const json::object layout = decide_layout(source, first);
   std::vector<SinkTerms> terms{std::move(first)};

@@ -2,6 +2,7 @@
 // Derives the connectors of a job from what its source produces and its sinks accept. Job files, `init`, `copy` and the console use it.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +32,7 @@ struct JobSpec {
   bool limits_retention = true;  // of change events that every sink has committed
   bool owns_stream = false;      // no other job writes to it
   bool frees_events = false;     // `limits_retention` covers every kind of record
+  std::int64_t edition = 1;
 };
 
 inline constexpr std::string_view kLogOfRows =

@@ -3,3 +3,7 @@ foreach(group IN ITEMS clickhouse delta http iceberg influxdb kafka local loki m
   sluice_python_test(Story.${group} story_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${group} Coverage
     WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 endforeach()
+foreach(group IN ITEMS mysql postgres sqlite)
+  sluice_python_test(WholeRows.${group} whole_rows_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${group}
+    WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+endforeach()

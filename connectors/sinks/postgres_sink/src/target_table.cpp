@@ -31,7 +31,11 @@ constexpr const char* kTargetColumns = R"(
         typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation),
         col_description(attrelid, attnum), atttypid, atttypmod,
         (SELECT array_position((indkey::int2[])[0:indnkeyatts - 1], attnum) FROM pg_index
-         WHERE indrelid = attrelid AND indimmediate AND (indisprimary OR indisreplident) ORDER BY indisreplident DESC LIMIT 1)
+         WHERE indrelid = attrelid AND indimmediate AND (indisprimary OR indisreplident) ORDER BY indisreplident DESC LIMIT 1),
+        NOT (attnotnull OR atthasdef OR typnotnull) AND typdefault IS NULL
+          AND (SELECT relkind <> 'v' FROM pg_class WHERE oid = attrelid)
+          AND has_column_privilege(attrelid, attnum, 'INSERT') AND has_column_privilege(attrelid, attnum, 'UPDATE')
+          AND has_column_privilege(attrelid, attnum, 'SELECT')
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0)";
 
 // Even a disabled rule for updates prevents ON CONFLICT.
@@ -162,6 +166,7 @@ void TargetTable::read_definition() {
   }
   for (const auto& [position, name] : key) primary_key_.push_back(name);
   by_name_.clear();
+  optional_columns_.clear();
   columns_.clear();
   loose_columns_.clear();
   ++generation_;
@@ -180,6 +185,7 @@ void TargetTable::read_definition() {
                                  .base_type = rows.text(i, 5),
                                  .is_key = std::ranges::count(primary_key_, rows.view(i, 0)) > 0,
                                  .chosen = chosen};
+    if (rows.flag(i, 11)) optional_columns_.push_back(&columns_.at(rows.text(i, 0)));
   }
   for (const auto& [name, each] : columns_) by_name_.emplace(name, &each);
   for (auto& [name, each] : columns_) {

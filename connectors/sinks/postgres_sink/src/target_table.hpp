@@ -82,6 +82,7 @@ class TargetTable final : public sql::PlannedTable {
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
   [[nodiscard]] const std::vector<std::string>& key_names() const override { return primary_key_; }
+  [[nodiscard]] std::span<const Column* const> optional_columns() const override { return optional_columns_; }
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
   [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
   [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
@@ -122,6 +123,7 @@ class TargetTable final : public sql::PlannedTable {
   bool refuses_on_conflict_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::unordered_map<std::string_view, const Column*> by_name_;  // the planner looks up each field of each row
+  std::vector<const Column*> optional_columns_;
   std::vector<std::string> primary_key_;
   std::string comments_;  // statements that follow the next DDL
   std::uint64_t generation_ = 0;

@@ -68,9 +68,19 @@ RowWriter::RowWriter(Database& database, const Context& context, values::MisfitR
 
 void RowWriter::describe(const Record& record) {
   const rows::Description* const found = &describer_.describe(record);
-  if (found != description_) slots_.clear();
+  if (whole_row_.read(record) || found != description_) slots_.clear();
   description_ = found;
-  if (rules_.upserts && rules_.key.empty()) rules_.key = description_->key;
+  if (!rules_.upserts || !rules_.key.empty()) return;
+  check_described_key();
+  rules_.key = description_->key;
+}
+
+// No later version of a stored row could find that row by a new column.
+void RowWriter::check_described_key() {
+  const auto is_missing = [&](const std::string& name) { return table_.find(name) == nullptr; };
+  if (rules_.is_load || !table_.exists() || std::ranges::none_of(description_->key, is_missing)) return;
+  if (select_integer(database_, fmt::format("SELECT EXISTS (SELECT 1 FROM {})", quote(table_.name))) != 0)
+    sql::KeylessTables(context_, kError, rules_.settings.requires_keys()).refuse_keyed_rows(rules_.shown);
 }
 
 Type RowWriter::described_type(std::string_view field) const {
@@ -98,6 +108,7 @@ void RowWriter::write(const Record& record) {
 void RowWriter::erase(const Record& tombstone) {
   if (!table_.exists() && rules_.upserts) return;
   if (!rules_.upserts || rules_.key.empty()) reject_row("a tombstone needs the mode `upsert` and a key");
+  whole_row_.check_tombstone(tombstone, rules_.key, "sqlite.rejected");
   const std::string_view key = tombstone.key_or_empty();
   const bool is_object = key.starts_with('{');
   if (!is_object && (!tombstone.has_key() || rules_.key.size() > 1)) reject_row("the tombstone lacks the table's key");
@@ -215,6 +226,17 @@ void RowWriter::define() {
   create_table(database_, table_);
 }
 
+void RowWriter::add_absent_columns(std::vector<std::string>& columns) const {
+  for (const Column& column : table_.columns) {
+    const bool has_default = !column.default_sql.empty() && !sql::same_ignoring_case(column.default_sql, "null");
+    if (has_default || column.not_null || column.generated || has_name(table_.key, column.name)) continue;
+    if (!whole_row_.covers(column.name) || has_name(columns, column.name)) continue;
+    columns.push_back(column.name);
+    const std::string original = values::original_column(column.name);
+    if (table_.find(original) != nullptr && !has_name(columns, original)) columns.push_back(original);
+  }
+}
+
 void RowWriter::prepare() {
   slots_.clear();
   if (rules_.upserts && rules_.key.empty()) {
@@ -248,6 +270,7 @@ void RowWriter::prepare() {
     slots_.back().original = std::ranges::find(columns, original) - columns.begin();
     if (slots_.back().original == columns.size()) columns.push_back(original);
   }
+  if (rules_.upserts && !rules_.is_load) add_absent_columns(columns);
   values_.assign(columns.size(), nullptr);
   std::string marks;
   std::string matches;

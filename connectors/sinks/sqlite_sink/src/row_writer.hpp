@@ -7,6 +7,7 @@
 
 #include "connectors/lib/rows/describer.hpp"
 #include "connectors/lib/sql/table_planner.hpp"
+#include "connectors/lib/sql/whole_row.hpp"
 #include "connectors/lib/tables/settings.hpp"
 #include "tables.hpp"
 
@@ -57,6 +58,9 @@ class RowWriter final : private sql::PlannedTable {
   // Adapts the table, the slots and the statements to the fields of `change_`.
   void prepare();
   void define();
+  void check_described_key();
+  // Adds the columns that a whole row sets to null.
+  void add_absent_columns(std::vector<std::string>& columns) const;
   // Returns false if the planner has no wider type for the value.
   [[nodiscard]] bool widen(const Slot& slot, JsonValue field);
   [[nodiscard]] const sql::Column* column(std::string_view name) const override;
@@ -81,7 +85,8 @@ class RowWriter final : private sql::PlannedTable {
   rows::Describer describer_{{.uses_closest_types = true}};
   const rows::Description* description_ = nullptr;  // of the current row
   std::vector<Slot> slots_;                         // empty until prepare
-  std::vector<Value> values_;                       // of the slots, and then of their columns of originals
+  std::vector<Value> values_;                       // of the slots, and then of the columns without a field
+  sql::WholeRow whole_row_;
   std::vector<std::pair<std::size_t, values::Fit>> row_misfits_;
   sql::RowChange change_;  // only its values
   Database::Statement insert_;

@@ -162,7 +162,8 @@ Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request) {
   for (JobConnector* connector : {&source, &sink}) update_starting_values(connector->member, request.edition);
   // Default names come from the connector's key, which is the same in every job.
   if (request.unique_name.empty()) request.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
-  config::JobSpec job{.source = source.member, .sinks = {sink.member}, .topic = topic, .unique_name = request.unique_name};
+  config::JobSpec job{
+      .source = source.member, .sinks = {sink.member}, .topic = topic, .unique_name = request.unique_name, .edition = request.edition};
   job.source.settings = request.source.plugin_config;  // they decide what the source offers
   if (!request.job_name.empty()) job.source.base = job.sinks.front().base = json::object();
   SLUICE_CHECK(config::choose_table_variant(job, request.edition, request.source.plugin_config));
