@@ -73,7 +73,7 @@ ADVANCED_IN = {
     "file_sink": ["csv.escape_formulas", "csv.header", "flush_interval"],
     "file_source": [*CSV, "compression", "encoding", "ignore_older", "include_metadata", "long_line", "multiline.continue_pattern",
                     "multiline.max_lines", "multiline.timeout", "partial_line_wait", "rotated_wait", "split_by_folder"],
-    "http_sink": ["compression", "idempotent", "items.*", "max_in_flight", "response.*", "retry_statuses"],
+    "http_sink": ["body_prefix", "body_suffix", "compression", "idempotent", "items.*", "max_in_flight", "response.*", "retry_statuses"],
     "http_source": ["parameters_in"],
     "iceberg_sink": ["tls.*"],
     "influxdb_sink": ["compression", "payload_field", "precision", "retention_policy"],

@@ -259,7 +259,9 @@ void HttpSink::settle_items(Write& write, Chunk chunk, const HttpResult& answer)
   std::vector<Item> items;
   try {
     if (answer.body_cut) throw UnreadableReport("the response exceeds 64 MiB");
-    items = read_items(config_.items, answer.body, chunk.count);
+    items = config_.items.record.empty()
+                ? read_items(config_.items, answer.body, chunk.count)
+                : read_failed_items(config_.items, answer.body, encode_lines(config_, write.batch, chunk.first, chunk.count));
   } catch (const UnreadableReport& e) {
     return fail(
         write, chunk,

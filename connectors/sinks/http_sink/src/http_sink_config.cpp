@@ -44,6 +44,8 @@ void ItemsConfig::bind(Binding<ItemsConfig>& b) {
   b.optional("status", &ItemsConfig::status, "", {.min = 0, .max = 512}, "Dotted path of the HTTP status within each result.");
   b.optional("error", &ItemsConfig::error, "", {.min = 0, .max = 512},
              "Dotted path of the error within each result. Any value other than null or false is a failure.");
+  b.optional("record", &ItemsConfig::record, "", {.min = 0, .max = 512},
+             "Dotted path of the record's line within each result, for an endpoint that lists only the failed records.");
 }
 
 void ResponseConfig::bind(Binding<ResponseConfig>& b) {
@@ -66,6 +68,8 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
              "Wrap each payload in an object with the record's id, key, headers and position. It overrides payload_only.");
   b.optional("nested_payload", &HttpSinkConfig::nested_payload, false,
              "In the envelope, write a JSON payload as a nested value instead of an escaped string.");
+  b.optional("body_prefix", &HttpSinkConfig::body_prefix, "", {.min = 0, .max = 4096}, "Text before the records of a batch request.");
+  b.optional("body_suffix", &HttpSinkConfig::body_suffix, "", {.min = 0, .max = 4096}, "Text after the records of a batch request.");
   b.optional("compression", &HttpSinkConfig::compression, Compression::kNone, "Compression of request bodies. Sets Content-Encoding.");
   b.choices({Compression::kNone, Compression::kGzip});
   b.optional("idempotent", &HttpSinkConfig::idempotent, false,
@@ -103,14 +107,18 @@ void HttpSinkConfig::validate() const {
   if (mode == Mode::kIndividual && items.is_used()) {
     throw ConfigError("/items", "items requires a batch format: ndjson, json_array or text");
   }
+  if (mode == Mode::kIndividual && !(body_prefix.empty() && body_suffix.empty()))
+    throw ConfigError("/format", "body_prefix and body_suffix require a batch format: ndjson, json_array or text");
+  if (!items.record.empty() && (items.error.empty() || (mode != Mode::kNdjson && mode != Mode::kText)))
+    throw ConfigError("/items/record", "items.record requires items.error, and the format ndjson or text");
   if (response.is_used() ? response.success.empty() : !response.success.empty() || !response.reject.empty()) {
     throw ConfigError("/response", "response requires both response.field and response.success");
   }
   if (!items.list.empty() && !items.is_used()) {
     throw ConfigError("/items", "items.list requires items.status or items.error");
   }
-  for (const auto& [key, pointer] :
-       {std::pair("list", &items.list), std::pair("status", &items.status), std::pair("error", &items.error)}) {
+  for (const auto& [key, pointer] : {std::pair("list", &items.list), std::pair("status", &items.status), std::pair("error", &items.error),
+                                     std::pair("record", &items.record)}) {
     if (pointer->starts_with('/') && !is_json_pointer(*pointer))
       throw ConfigError(fmt::format("/items/{}", key),
                         fmt::format("\"{}\" is not a JSON pointer; write a dotted path such as items.0", *pointer));

@@ -41,6 +41,7 @@ struct ItemsConfig {
   std::string list;    // from the root to a list with one item per record, in order; empty = the root is the list
   std::string status;  // from an item to its HTTP status; empty = not used
   std::string error;   // from an item to something that is there only if it failed; empty = not used
+  std::string record;  // from an item to the line of its record; if set, the list has only the failed records
 
   static void bind(Binding<ItemsConfig>& b);
   [[nodiscard]] bool is_used() const { return !status.empty() || !error.empty(); }
@@ -59,6 +60,8 @@ struct ResponseConfig {
 struct HttpSinkConfig : HttpApiSettings {
   Method method = Method::kPost;
   Mode mode = Mode::kIndividual;
+  std::string body_prefix;
+  std::string body_suffix;
   bool payload_only = false;
   bool nested_payload = false;
   bool record_envelope = false;

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
+#include <utility>
 
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
@@ -50,6 +52,21 @@ Item read_item(const ItemsConfig& config, const boost::json::value& value, std::
   return item;
 }
 
+boost::json::array read_result_list(const ItemsConfig& config, std::string_view body) {
+  boost::json::error_code error;
+  const boost::json::value root = boost::json::parse({body.data(), body.size()}, error);
+  if (error) throw UnreadableReport("the response is not JSON");
+  const boost::json::value* list = find_at(root, config.list);
+  if (list == nullptr || !list->is_array()) throw UnreadableReport(fmt::format("the response has no array at \"{}\"", config.list));
+  return list->get_array();
+}
+
+std::string_view trim_line(std::string_view line) {
+  constexpr std::string_view kSpace = " \t\r\n";
+  line.remove_prefix(std::min(line.find_first_not_of(kSpace), line.size()));
+  return line.substr(0, line.find_last_not_of(kSpace) + 1);
+}
+
 }  // namespace
 
 std::optional<Outcome> reported_failure(const ResponseConfig& config, const HttpResult& response) {
@@ -77,16 +94,27 @@ bool is_json_pointer(std::string_view text) {
 }
 
 std::vector<Item> read_items(const ItemsConfig& config, std::string_view body, std::size_t records) {
-  boost::json::error_code error;
-  const boost::json::value root = boost::json::parse({body.data(), body.size()}, error);
-  if (error) throw UnreadableReport("the response is not JSON");
-  const boost::json::value* list = find_at(root, config.list);
-  if (list == nullptr || !list->is_array()) throw UnreadableReport(fmt::format("the response has no array at \"{}\"", config.list));
-  const boost::json::array& values = list->get_array();
+  const boost::json::array values = read_result_list(config, body);
   if (values.size() != records) throw UnreadableReport(fmt::format("the response has {} items for {} records", values.size(), records));
   std::vector<Item> items;
   items.reserve(records);
   for (std::size_t i = 0; i < records; ++i) items.push_back(read_item(config, values[i], i));
+  return items;
+}
+
+std::vector<Item> read_failed_items(const ItemsConfig& config, std::string_view body, std::span<const std::string> lines) {
+  const boost::json::array values = read_result_list(config, body);
+  std::multimap<std::string_view, std::size_t> unlisted;
+  for (std::size_t i = 0; i < lines.size() && !values.empty(); ++i) unlisted.emplace(trim_line(lines[i]), i);
+  std::vector<Item> items(lines.size());
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const boost::json::value* const line = find_at(values[i], config.record);
+    const auto found = line != nullptr && line->is_string() ? unlisted.find(trim_line(line->get_string())) : unlisted.end();
+    if (found == unlisted.end()) throw UnreadableReport(fmt::format("item {} has no line of the request at {}", i, config.record));
+    Item& item = items[found->second] = read_item(config, values[i], i);
+    if (!std::exchange(item.failed, true)) item.error = error_text(values[i]);
+    unlisted.erase(found);
+  }
   return items;
 }
 

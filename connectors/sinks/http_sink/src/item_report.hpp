@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -26,6 +27,8 @@ struct UnreadableReport : std::runtime_error {
 
 // One Item per record. Throws UnreadableReport.
 [[nodiscard]] std::vector<Item> read_items(const ItemsConfig& config, std::string_view body, std::size_t records);
+// The same for a response that lists only the failed records, by their `lines` in the request.
+[[nodiscard]] std::vector<Item> read_failed_items(const ItemsConfig& config, std::string_view body, std::span<const std::string> lines);
 
 // The failure that the body of a 2xx response reports, if any. A body without the field is a failure.
 [[nodiscard]] std::optional<Outcome> reported_failure(const ResponseConfig& config, const HttpResult& response);

@@ -8,6 +8,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/serialize.hpp>
 #include <sluice/gzip.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/record_json.hpp>
 #include <sluice/utf8.hpp>
 
@@ -60,23 +61,28 @@ void append_batch_element(const HttpSinkConfig& config, const Batch& batch, cons
 
 std::uint32_t encode_batch(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first, std::uint32_t count, std::string& body) {
   const bool is_array = config.mode == Mode::kJsonArray;
-  body.assign(is_array ? "[" : "");
+  body = config.body_prefix;
+  JsonWriter json(body);
+  if (is_array) json.begin_array();
   std::uint32_t encoded = 0;
   for (; encoded < std::min(count, config.max_records); ++encoded) {
     const std::size_t before = body.size();
     try {
-      append_batch_element(config, batch, batch[first + encoded], body);
+      append_batch_element(config, batch, batch[first + encoded], json.next_value());
     } catch (const RecordError&) {
       if (encoded == 0) throw;
+      body.resize(before);
       break;
     }
-    body.push_back(is_array ? ',' : '\n');
-    if (encoded > 0 && body.size() > config.max_bytes.bytes) {
+    if (!is_array) body.push_back('\n');
+    const std::size_t closing_bytes = (is_array ? 1 : 0) + config.body_suffix.size();
+    if (encoded > 0 && body.size() + closing_bytes > config.max_bytes.bytes) {
       body.resize(before);
       break;
     }
   }
-  if (is_array) body.back() = ']';
+  if (is_array) json.end_array();
+  body += config.body_suffix;
   return encoded;
 }
 
@@ -94,6 +100,12 @@ std::uint32_t encode_body(const HttpSinkConfig& config, const Batch& batch, std:
   }
   if (config.compression == Compression::kGzip) body = gzip_compress(body);
   return encoded;
+}
+
+std::vector<std::string> encode_lines(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first, std::uint32_t count) {
+  std::vector<std::string> lines(count);
+  for (std::uint32_t i = 0; i < count; ++i) append_batch_element(config, batch, batch[first + i], lines[i]);
+  return lines;
 }
 
 std::string_view content_type_of(Mode mode, Format first_record) {

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/record.hpp>
 
@@ -20,6 +21,9 @@ namespace sluice::http_sink {
 // the configured limits or that the mode cannot represent. Throws RecordError if the first record cannot be represented.
 [[nodiscard]] std::uint32_t encode_body(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first, std::uint32_t count,
                                         std::string& body);
+// The line of each of these records in a body of the format ndjson or text.
+[[nodiscard]] std::vector<std::string> encode_lines(const HttpSinkConfig& config, const Batch& batch, std::uint32_t first,
+                                                    std::uint32_t count);
 
 [[nodiscard]] std::string_view content_type_of(Mode mode, Format first_record);
 
