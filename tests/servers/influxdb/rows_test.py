@@ -98,6 +98,15 @@ class IntoPostgres(Job):
         self.drain(self.sink)
         self.assertCountEqual(self.sql("SELECT host, host_1, _series_1, v FROM m"), ["field||own|", "|a||1", "|b||2"])
 
+    def test_a_field_that_takes_the_column_of_a_tag_is_reported(self) -> None:
+        self.write("m,host=a v=1 1")
+        self.drain(self.sink)
+        self.write(f'm host="field" {self.recently}')
+        self.drain(self.sink, warning="influxdb.renamed_tag")
+        self.daemon.command("state", "reset", "m_source")
+        self.daemon.run("run", "--until-drained")
+        self.assertEqual(self.sql("SELECT host, host_1 FROM m ORDER BY time"), ["|a", "field|"])
+
     def test_two_measurements_can_share_a_table(self) -> None:
         self.write("m,host=a v=1 1", "other,host=a v=2 1")
         sink = self.sink + 'table = "m"\n'

@@ -158,6 +158,30 @@ class Tables(Case):
         self.put({"a": {"n": 5}})
         self.drain(self.table, edition=3, rows=False)
 
+    def test_edition_3_does_not_warn_of_a_new_document_with_two_versions(self) -> None:
+        self.put({"a": {"n": 1}})
+        self.drain(self.table, edition=3)
+        for number in 2, 3:
+            self.put({"b": {"n": number}})
+        self.drain(self.table, edition=3)
+        self.call("DELETE", "/_doc/a")
+        self.put({"b": {"n": 4}})
+        self.assertIn("elasticsearch.updated", self.drain(self.table, edition=3, code=1))
+
+    def test_edition_3_reports_a_keyword_that_became_a_number(self) -> None:
+        self.call("PUT", "", {"mappings": {"properties": FIELDS}})
+        self.put({"a": {"zip": 10115}, "b": {"zip": "01067"}})
+        self.assertIn("value.rounded: some values do not fit column docs.zip", self.drain(self.table, edition=3))
+        self.assertEqual(self.sql("SELECT _sluice_original_zip FROM docs WHERE elasticsearch_id = 'b'"), "01067")
+
+    def test_fields_outside_the_source_are_reported(self) -> None:
+        self.call("PUT", "", {"mappings": {"_source": {"excludes": ["city"]}, "properties": FIELDS}})
+        self.put({"a": {"city": "Oslo", "price": 1}})
+        for edition in 3, 4:
+            sink = self.table.replace("docs", f"docs{edition}")
+            self.assertIn('_source.excludes = ["city"]', self.drain(sink, edition=edition, code=1))
+        self.drain(sink, check_keys=False)
+
 
 class Indexes(Case):
     def test_a_copy_has_the_same_documents_and_answers(self) -> None:

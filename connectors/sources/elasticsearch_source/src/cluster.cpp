@@ -50,7 +50,8 @@ Shard shard_of(JsonValue stats, const std::string& index, const std::string& num
             .preference = "_shards:" + number + (copy["segments"]["segment_replication"].exists() ? "|_primary" : ""),
             .name = require_text(stats["indices"][index], "uuid") + '/' + number + '/' +
                     require_text(copy["commit"]["user_data"], "history_uuid"),
-            .end = require_int64(copy["seq_no"], "global_checkpoint") + 1};
+            .end = require_int64(copy["seq_no"], "global_checkpoint") + 1,
+            .has_deletes = copy["indexing"]["delete_total"].as_int64() != 0};
   }
   throw_incomplete("shard " + number + " of the index " + index + " is unavailable");
 }
@@ -91,7 +92,7 @@ Indexes Cluster::list() {
   const JsonResponse found =
       api_.get_json(path + "/_settings/index.uuid,index.number_of_shards,index.verified_before_close,index.disable_sequence_numbers",
                     {{"expand_wildcards", "open,closed"}, {"include_defaults", "true"}});
-  const JsonResponse stats = api_.get_json(path + "/_stats/segments", {{"level", "shards"}, kSkipClosed});
+  const JsonResponse stats = api_.get_json(path + "/_stats/segments,indexing", {{"level", "shards"}, kSkipClosed});
   Indexes indexes;
   for (const JsonValue index : found.json()) {
     const JsonValue about = index["settings"]["index"];
@@ -153,6 +154,7 @@ Hits Cluster::search(const Shard& shard, std::int64_t from, std::int64_t end, st
   json.end_object().end_object().end_object().raw(settings_.query).end_array().end_object().end_object().end_object();
   Hits hits{.response = api_.post_json(url_encode(settings_.index) + "/_search", body,
                                        {{"preference", shard.preference}, kNoPartialResults, kSkipClosed}),
+            .from = from,
             .end = end};
   require_complete(hits.response);
   for (const JsonValue hit : require_array(hits.response.json()["hits"], "hits")) hits.list.push_back(hit);

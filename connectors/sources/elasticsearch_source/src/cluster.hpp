@@ -19,6 +19,7 @@ struct Shard {
   std::string preference = {};  // restricts a search to this shard
   std::string name = {};        // of its offset, which is the first unread sequence number
   std::int64_t end = 0;         // every copy has stored all writes below this number
+  bool has_deletes = false;     // since the primary started
 };
 
 // The indexes that the setting `index` selects.
@@ -33,6 +34,7 @@ struct Hits {
   JsonResponse response;             // owns the documents
   std::vector<JsonValue> list = {};  // the members of `hits.hits`
   std::string problem = {};          // why they have no `_source`
+  std::int64_t from = 0;             // the sequence number at which this page starts
   std::int64_t end = 0;              // the sequence number at which the next page starts
 };
 

@@ -26,6 +26,8 @@ constexpr Code kCodes[] = {
     {"elasticsearch.no_index", CodeKind::kNotFound, "No open index matches `index` yet."},
     {"elasticsearch.no_sequence_numbers", CodeKind::kInvalidInput,
      "The index has index.disable_sequence_numbers, which is the default for time series data streams since Elasticsearch 9.4."},
+    {"elasticsearch.partial_source", CodeKind::kInvalidInput,
+     "The mapping has `_source.includes` or `_source.excludes`. The index can search the omitted fields, but does not return them."},
     {"elasticsearch.shared_id", CodeKind::kConflict, "Two documents have the same ID, and one row replaces the other."},
     {"elasticsearch.updated", CodeKind::kConflict, "A document was updated, but without `rows` it may not replace its earlier version."}};
 
@@ -61,7 +63,12 @@ class ElasticsearchSource final : public PagedSource {
       for (const char* code : {kSharedIdCode, kUpdatedCode}) context().resolve_condition(code);
     }
     cluster_.probe();
-    if (settings_.rows) rows_.set_mappings(cluster_.mappings());
+    if (settings_.rows) return read_mappings();
+    try {
+      if (settings_.check_keys) read_mappings();
+    } catch (const ConnectorError&) {
+      return;  // without `rows`, the login need not be allowed to read them
+    }
   }
 
   Page fetch(const PageRequest& request) override {
@@ -124,8 +131,33 @@ class ElasticsearchSource final : public PagedSource {
     read_before_ = position;
     if (unread.empty()) return unread;
     cluster_.refresh();
-    if (settings_.rows) rows_.set_mappings(cluster_.mappings());
+    if (settings_.rows) read_mappings();
     return unread;
+  }
+
+  void read_mappings() {
+    JsonResponse mappings = cluster_.mappings();
+    report_partial_source(mappings.json());
+    if (settings_.rows) rows_.set_mappings(std::move(mappings));
+  }
+
+  void report_partial_source(JsonValue mappings) {
+    constexpr const char* kCode = "elasticsearch.partial_source";
+    for (const JsonValue index : mappings) {
+      for (const char* filter : {"excludes", "includes"}) {
+        const JsonValue patterns = index["mappings"]["_source"][filter];
+        if (!json_element(patterns).exists()) continue;
+        std::string text =
+            "documents of " + std::string(index.key()) + " arrive without some fields, because its mapping has _source." + filter + " = ";
+        patterns.append_json(text);
+        return context().set_condition(
+            {.code = kCode,
+             .severity = settings_.check_keys ? Severity::kWarning : Severity::kInfo,
+             .text = text,
+             .hint = "Load these fields from where the index got them. If you do not need them, set `check_keys = false`."});
+      }
+    }
+    context().clear_condition(kCode);
   }
 
   // An update moves an unread document beyond the end of its round. Searches without an end follow it until one has a short page.
@@ -189,10 +221,20 @@ class ElasticsearchSource final : public PagedSource {
                  "If they are versions of one row, set `check_keys = false`."});
   }
 
+  // Whether every write in the page's range is a version of one of its documents, which therefore had none before the page.
+  [[nodiscard]] bool has_all_versions(const Shard& shard, const Hits& hits) const {
+    std::int64_t writes = hits.end - hits.from;
+    for (const JsonValue hit : hits.list) {
+      if (writes >= 0) writes -= hit["_version"].as_int64().value_or(1);
+    }
+    return writes == 0 && !shard.has_deletes && settings_.query == kMatchAll;
+  }
+
   // In a shard's first round, no earlier version has been sent.
   void check_updates(const Shard& shard, const Hits& hits) {
     const auto updated = std::ranges::find_if(hits.list, is_update);
     if (updated == hits.list.end() || read_before_[shard.name] == 0 || context().lasting_condition(kUpdatedCode).is_open()) return;
+    if (has_all_versions(shard, hits)) return;
     context().raise_condition({.code = kUpdatedCode,
                                .text = "the document " + require_text(*updated, "_id") + " of " + shard.index +
                                        " was updated, so the sink may add it as a further row, or keep the fields that were removed",

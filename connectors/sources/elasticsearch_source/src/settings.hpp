@@ -7,6 +7,8 @@
 
 namespace sluice::elasticsearch_source {
 
+inline constexpr const char* kMatchAll = R"({"match_all":{}})";
+
 struct Settings : PagedApiSettings {
   std::string index;
   std::string query;

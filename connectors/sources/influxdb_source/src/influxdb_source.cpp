@@ -29,6 +29,8 @@ constexpr Code kCodes[] = {
      "state reset`. The check counts the older values at each start, and then for 1% of the time. Each poll also counts the values within "
      "`lookback`; lower it if that loads the server."},
     {"influxdb.repeated", CodeKind::kConflict, "The source has sent points again without a key, so a table may have them twice."},
+    {"influxdb.renamed_tag", CodeKind::kConflict,
+     "A new field has the name of a tag. Earlier rows have the tag in the column NAME, and later ones in NAME_1."},
     {"influxdb.no_measurement", CodeKind::kNotFound, "The measurement has no points yet, or its name is misspelt."}};
 
 struct Settings : PagedApiSettings {
@@ -178,9 +180,30 @@ class InfluxdbSource final : public CountedSource {
     }
   }
 
+  // A field takes its column from a tag of the same name. If the points before `from` have only the tag, they were sent before that.
+  void check_shared_names(std::int64_t from) {
+    for (const std::string& name : format_.schema().tags) {
+      if (!format_.schema().fields.contains(name) || checked_names_.contains(name)) continue;
+      const auto has_earlier_point = [&](const std::string& columns, const std::string& condition) {
+        const JsonResponse found = api_.run("SELECT " + columns + between(-kTimeMax, from) + condition + " LIMIT 1");
+        return json_element(series_of(found)["values"]).exists();
+      };
+      if (from > -kTimeMax && !has_earlier_point(identifier(name) + "::field", "") &&
+          has_earlier_point("*", " AND " + identifier(name) + "::tag != ''")) {
+        context().raise_condition({.code = "influxdb.renamed_tag",
+                                   .subject = name,
+                                   .text = settings_.measurement + " has a new field " + name + ", so the column " + name +
+                                           " has that field in new rows, and the tag of the same name in earlier rows",
+                                   .hint = "run `sluice state reset` to send every row again, with the tag in its own column"});
+      }
+      checked_names_.insert(name);
+    }
+  }
+
   // Returns the next points before `to`, and moves `from` past them. Points with one time have no order, so no page ends among them.
   std::vector<Item> read_page(std::int64_t& from, std::int64_t to, std::size_t limit) {
     const JsonResponse response = select_points(between(from, to) + " LIMIT " + std::to_string(limit));
+    check_shared_names(from);
     const JsonValue series = series_of(response);
     std::vector<JsonValue> rows;
     for (const JsonValue row : series["values"]) rows.push_back(row);
@@ -205,7 +228,8 @@ class InfluxdbSource final : public CountedSource {
   QueryApi api_;
   std::string from_;
   PointFormat format_;
-  std::uint64_t span_ = UINT64_MAX;  // the longest range of a page
+  MeasurementSchema::Names checked_names_;  // that a tag and a field share
+  std::uint64_t span_ = UINT64_MAX;         // the longest range of a page
 };
 
 }  // namespace

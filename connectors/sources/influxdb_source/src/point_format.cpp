@@ -88,6 +88,7 @@ void PointFormat::describe() {
   }
   json.end_object();
   headers_ = {{std::string(cdc::kTableSchemaHeader), format_table_schema(table)},
+              {std::string(cdc::kWholeRowHeader), "true"},
               {std::string(influxdb::kTagsHeader), tags},
               {std::string(influxdb::kMeasurementHeader), measurement_}};
 }
