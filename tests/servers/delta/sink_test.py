@@ -11,7 +11,7 @@ from tests.servers.matrix.ends import TABLE
 from tests.servers.sink_cases import AppendingSinkCases
 from tests.support.catalogue import run
 from tests.support.certificates import Certificates
-from tests.support.command_line import BUILD, SOURCE, main
+from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 CREATE = """import sys, deltalake, pyarrow as pa
@@ -32,6 +32,15 @@ class Sink(AppendingSinkCases, unittest.TestCase):
     @property
     def wrong_login(self):
         return {"s3": self.addresses["s3"] | {"secret_access_key": "outdated-key"}}
+
+    def test_the_copy_command_loads_a_file(self):
+        self.daemon.write("teas.csv", "id,zip\n1,01067\n2,10115\n")
+        copy = ["env", f"XDG_STATE_HOME={self.daemon.root}", PROGRAM, "copy", self.daemon.root / "teas.csv"]
+        run(*copy, f"delta+file://{self.daemon.root}/lake", "--append")
+        self.assertTrue((self.daemon.root / "lake/teas/_delta_log").is_dir())
+        options = [f"--destination-option=s3.{name}={value}" for name, value in self.addresses["s3"].items()]
+        run(*copy, "delta+" + self.addresses["url"], "--append", "--table", TABLE, *options)
+        self.assertEqual(self.end.rows("SELECT zip FROM t ORDER BY id"), [{"zip": "01067"}, {"zip": "10115"}])
 
     def test_conformance(self):
         run("env", f"DELTA_SETTINGS={json.dumps(self.addresses)}", f"PYTHONPATH={SOURCE}/sdk/python:{BUILD}/plugins",

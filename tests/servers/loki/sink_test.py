@@ -7,7 +7,8 @@ from datetime import UTC, datetime, timedelta
 from tests.servers.matrix.destinations import Loki
 from tests.servers.matrix.ends import TABLE
 from tests.servers.sink_cases import SINK, AppendingSinkCases
-from tests.support.command_line import main
+from tests.support.catalogue import run
+from tests.support.command_line import PROGRAM, main
 from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.waiting import wait_for
 
@@ -107,6 +108,18 @@ class Sink(AppendingSinkCases, unittest.TestCase):
         self.append([{"severity": "info"}])
         self.assertEqual(self.daemon.spawn("--until-drained", "--strict").wait(180), 1)
         self.assertIn("no line has had a value for the label level", self.daemon.log())
+
+    def test_a_later_run_with_only_a_stack_trace_reports_no_label(self):
+        self.job(labels={"level": "{field.level}"})
+        for lines in '{"level": "error"}\n', "  at main\n" * 150:
+            self.append(lines)
+            self.assertEqual(self.daemon.spawn("--until-drained", "--strict").wait(180), 0, self.daemon.log_tail())
+
+    def test_the_copy_command_sends_a_file(self):
+        self.daemon.write("app.jsonl", '{"id": 1}\n{"id": 2}\n')
+        url = self.addresses["url"].replace("http", "loki") + f"?tenant={self.end.name}"
+        run("env", f"XDG_STATE_HOME={self.daemon.root}", PROGRAM, "copy", self.daemon.root / "app.jsonl", url, "--append")
+        self.assertEqual([(labels["job"], json.loads(line)["id"]) for labels, line in self.end.server.entries(self.end.name)], [("app", 1), ("app", 2)])
 
     def test_a_record_gets_the_labels_that_it_has_fields_for(self):
         self.job(url=self.addresses["url"] + "/loki/api/v1/push", labels={"job": "web", "filename": "", "level": "{field.level}"})

@@ -6,9 +6,10 @@ from unittest.mock import ANY
 
 from tests.servers.matrix.destinations import Meilisearch
 from tests.servers.sink_cases import SINK, SinkCases
-from tests.support.catalogue import ndjson
-from tests.support.command_line import main
+from tests.support.catalogue import PASSWORD, ndjson, run
+from tests.support.command_line import PROGRAM, main
 from tests.support.connector_files import job_section
+from tests.support.postgres_server import Postgres
 from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.waiting import wait_for
 
@@ -30,6 +31,17 @@ class Sink(SinkCases, unittest.TestCase):
         self.assertRegex(invalid, "b c.{1,9} is invalid")
         self.assertIn("lacks sku", missing)
         self.assertCountEqual(self.end.rows(), [{"sku": "a", "n": 3}, {"sku": 7}])
+
+    def test_the_copy_command_loads_a_file_and_a_database(self):
+        url = self.end.server.url.replace("http://", f"meilisearch://:{PASSWORD}@")
+        copy = ["env", f"XDG_STATE_HOME={self.daemon.root}", PROGRAM, "copy"]
+        self.daemon.write("teas.csv", "id,zip\n1,01067\n2,10115\n")
+        run(*copy, self.daemon.root / "teas.csv", url, "--table", self.end.name)
+        self.assertCountEqual([row["zip"] for row in self.end.rows()], ["01067", "10115"])
+        postgres, table = self.enterContext(Postgres()), self.end.name + "_cups"
+        postgres.sql("postgres", f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1), (2)")
+        run(*copy, postgres.uri("postgres"), url)
+        self.assertCountEqual([row["id"] for row in self.end.server.documents(table)], [1, 2])
 
     def test_an_index_keeps_its_primary_key(self):
         for key, version in ("sku", 1), (None, 2):

@@ -127,9 +127,7 @@ class LokiSink final : public ChunkedSink {
       newest = std::max(newest, stream.latest_ns);
       for (const auto& label : labels) note_value(label.first);
     }
-    // The result of a one-off run must show the warning even for a few lines.
-    const std::uint64_t enough = context().is_one_off() ? 1 : kUnlabelledLinesMax;
-    if (std::exchange(lines_, lines_ + records.size()) < enough && lines_ >= enough) report_empty_labels();
+    count_lines(records);
   }
 
  private:
@@ -173,6 +171,19 @@ class LokiSink final : public ChunkedSink {
 
   void note_value(const std::string& label) {
     if (empty_labels_.erase(label) > 0) context().clear_condition("loki.empty_label", label);
+  }
+
+  // A first one-off run must warn even after a few lines. An earlier run may have stored the label, so a later one needs more evidence,
+  // and ignores the lines that have only a message, such as those of a stack trace.
+  void count_lines(std::span<const Record> records) {
+    is_first_run_ = is_first_run_ || records.front().offset() == 0;
+    const std::uint64_t enough = is_first_run_ && context().is_one_off() ? 1 : kUnlabelledLinesMax;
+    if (empty_labels_.empty() || lines_ >= enough) return;
+    for (const Record& record : records) {
+      const std::string_view payload = record.payload_or_empty();
+      if (is_first_run_ || line_of(payload).size() == payload.size()) ++lines_;
+    }
+    if (lines_ >= enough) report_empty_labels();
   }
 
   void report_empty_labels() const {
@@ -260,6 +271,7 @@ class LokiSink final : public ChunkedSink {
   std::map<Labels, std::int64_t> newest_ns_;  // that Loki has accepted
   std::set<std::string> empty_labels_;        // the configured labels that have had no value
   std::uint64_t lines_ = 0;
+  bool is_first_run_ = false;  // the sink has had a partition's first record
 };
 
 }  // namespace
