@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <utility>
+#include <vector>
 
 #include <sluice/plugin.hpp>
 #include <sluice/retry_progress.hpp>
@@ -17,6 +19,21 @@ constexpr const char* kConnectivityCheck = "the connectivity check";
 
 // Whether the open that runs on this thread has made its own attempts, which the SDK's must not multiply.
 thread_local bool has_checked_connectivity = false;
+
+// Holds shared objects from one attempt to open until the last.
+class OpeningScope {
+ public:
+  OpeningScope() : outer_(std::exchange(current, this)) {}
+  OpeningScope(const OpeningScope&) = delete;
+  OpeningScope& operator=(const OpeningScope&) = delete;
+  ~OpeningScope() { current = outer_; }
+
+  static inline thread_local OpeningScope* current = nullptr;
+  std::vector<std::shared_ptr<void>> kept;
+
+ private:
+  OpeningScope* outer_;
+};
 
 void throw_if_given_up(std::optional<GivenUp> given_up) {
   if (!given_up) return;
@@ -47,7 +64,10 @@ std::optional<GivenUp> retry(const Context& context, const RetryOptions& options
       error = failed.outcome();
     }
     const auto wait = progress.failed(options.may_pass(error), error.retry_after, context.monotonic_ns(), context.random());
-    if (!wait) return GivenUp{std::move(error), progress.attempts(), progress.exhausted()};
+    if (!wait) {
+      has_checked_connectivity = true;
+      return GivenUp{std::move(error), progress.attempts(), progress.exhausted()};
+    }
     context.retrying(progress.attempts(), *wait, error);
     context.wait_until_ns(time_after_ns(context.monotonic_ns(), *wait));
   }
@@ -76,7 +96,12 @@ void detail::open_with_retries(const Registration& registration, std::string_vie
   if (!policy) return open();
   const auto may_pass = [](const Outcome& error) { return !has_checked_connectivity && is_worth_another_attempt(error); };
   has_checked_connectivity = false;
+  OpeningScope scope;
   throw_if_given_up(retry(context, {.policy = *policy, .may_pass = may_pass}, [&] { with_library_errors(kConnectivityCheck, open); }));
+}
+
+void detail::keep_while_opening(std::shared_ptr<void> shared) {
+  if (OpeningScope::current != nullptr) OpeningScope::current->kept.push_back(std::move(shared));
 }
 
 void RetryKeys::bind(Binding<RetryKeys>& b) {

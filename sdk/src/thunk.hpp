@@ -5,6 +5,7 @@
 #include <array>
 #include <exception>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string_view>
@@ -120,6 +121,9 @@ struct Registration;
 // Runs `open`, which makes and opens a new connector object, until it succeeds or the connector's policy gives up.
 void open_with_retries(const Registration& registration, std::string_view config_json, const Context& context,
                        const std::function<void()>& open);
+
+// Inside that `open`: keeps the object alive until the last attempt, so that the next attempt can find it.
+void keep_while_opening(std::shared_ptr<void> shared);
 
 // The report of a call whose failures go to an outcome writer.
 [[nodiscard]] inline auto report_to(const sluice_outcome_writer* writer) {

@@ -12,7 +12,6 @@ class OrdersSource final : public sluice::PagedSource {
 
   OrdersSource(const Config& config, sluice::Context& context) : PagedSource(context, config.paging()), api_(config, context) {}
 
- protected:
   sluice::Page fetch(const sluice::PageRequest& request) override {
     sluice::HttpQuery query{{"limit", std::to_string(request.limit)}};
     if (request.after) query.emplace_back("after", std::to_string(request.after->value()));

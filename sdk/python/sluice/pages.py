@@ -53,9 +53,10 @@ class Page:
 
 
 class PageTooLarge(ConnectorError):
-    """`fetch` or `fetch_children` raises it, as HttpApi does, when a response exceeds a limit.
+    """`fetch` raises it, as HttpApi does, when a response exceeds a limit.
 
-    The source asks for half as many items, and returns to its page size later. It reports the error if the page cannot shrink.
+    The source asks for half as many items, and returns to its page size later. It reports the error instead if it must store page
+    tokens or positions: for records without cursors, and in a newest-first listing with tokens.
     """
 
 

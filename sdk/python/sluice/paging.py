@@ -95,23 +95,20 @@ class PagedSource(Source[S]):
     def __new_reader(self) -> Reader:
         size = getattr(self.settings, "page_size", None)
         limit = size if isinstance(size, int) and size > 0 else PageRequest.limit
-        replay, item_sizer, child_sizer = Replay(), PageSizer(limit), PageSizer(limit)
-        fetch_once = item_sizer.guard(self.__probe.wrap(self.__fetch), self.newest_first)
-        fetch, fetch_children = replay.wrap(fetch_once), replay.wrap(child_sizer.guard(self.__probe.wrap(self.fetch_children)))
+        replay, sizer = Replay(), PageSizer(limit)
+        fetch_once = sizer.guard(self.__probe.wrap(self.__fetch), self.newest_first)
+        fetch, fetch_children = replay.wrap(fetch_once), replay.wrap(self.__probe.wrap(self.fetch_children))
         lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
 
         def start_items(state: Any) -> Level:
             if self.newest_first:
-                items = Level(NewestFirst(self.context, item_sizer.size, fetch), Feed.from_state(state))
+                items = Level(NewestFirst(self.context, sizer.size, fetch), Feed.from_state(state))
             else:
-                items = Level(OldestFirst(self.context, item_sizer.size, fetch, lambda: self.unique_cursors), Mark.from_state(state))
+                items = Level(OldestFirst(self.context, sizer.size, fetch, lambda: self.unique_cursors), Mark.from_state(state))
             return Level(Lookback(items.listing, fetch_once, lookback), Tracked.from_state(items.position, state)) if lookback > timedelta(0) else items
 
-        def start_children(state: Any) -> Level:
-            return Level(Children(self.context, child_sizer.size, fetch_children, fetch), Pending.from_state(state))
-
-        return Reader(self.context, lambda: self.poll_interval, Starter(item_sizer, start_items), Starter(child_sizer, start_children), self.__state,
-                      replay, self.__probe)
+        children = Level(Children(self.context, limit, fetch_children, fetch), Pending.from_state(self.__state))
+        return Reader(self.context, lambda: self.poll_interval, Starter(sizer, start_items), children, self.__state, replay, self.__probe)
 
     def __fetch(self, request: PageRequest) -> Page | Iterable[Record]:
         if isinstance(self.page_request, PageRequest):  # a subclass may use the name for something else

@@ -12,6 +12,8 @@
 #include <sluice/http/url.hpp>
 #include <sluice/retry.hpp>
 
+#include "../thunk.hpp"
+
 namespace sluice {
 namespace {
 
@@ -58,6 +60,7 @@ HttpPacer::HttpPacer(std::string_view url, double requests_per_second, const Con
   std::weak_ptr<Schedule>& shared = schedules[std::string(context.connector_key()) + ' ' + parse_url(url).origin];
   schedule_ = shared.lock();
   if (!schedule_) shared = schedule_ = std::make_shared<Schedule>();
+  detail::keep_while_opening(schedule_);
 }
 
 void HttpPacer::acquire() {

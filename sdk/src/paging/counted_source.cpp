@@ -12,7 +12,9 @@
 namespace sluice {
 
 CountedSource::CountedSource(Context& context, const Options& options)
-    : PagedSource(context, {.page_size = options.page_size, .poll_interval = options.poll_interval, .bookmarks = true}),
+    : PagedSource(
+          context,
+          {.page_size = options.page_size, .poll_interval = options.poll_interval, .bookmarks = true, .bookmarks_fit_any_size = true}),
       options_(options) {}
 
 Page CountedSource::fetch(const PageRequest& request) {

@@ -4,10 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <exception>
-#include <string_view>
 #include <utility>
-
-#include <sluice/paging/page.hpp>
 
 namespace sluice::detail {
 
@@ -20,7 +17,7 @@ class PageSizer {
 
   // Inside the catch block. Returns false if the page cannot shrink.
   [[nodiscard]] bool shrink() {
-    if (size_ <= kSizeMin || has_numbers_) return false;
+    if (size_ <= kSizeMin || is_fixed_) return false;
     size_ = std::max(size_ / 2, kSizeMin);
     pages_ = 0;
     too_large_ = std::current_exception();
@@ -34,11 +31,10 @@ class PageSizer {
     pages_ = 0;
   }
 
-  // A stored token of digits may be a page number, which would skip items once the size is restored. If a smaller page has one, this
-  // restores the size and throws the PageTooLarge.
-  void check_stored_tokens(std::string_view token, const Page& page) {
-    if (!is_number(token) && !is_number(page.next_token)) return;
-    has_numbers_ = true;
+  // The position depends on the page size, so a smaller page would skip or repeat items. If the page has shrunk, this restores its size
+  // and throws the PageTooLarge.
+  void forbid_shrinking() {
+    is_fixed_ = true;
     if (std::exchange(size_, full_) != full_) std::rethrow_exception(too_large_);
   }
 
@@ -46,14 +42,10 @@ class PageSizer {
   static constexpr std::uint32_t kSizeMin = 2;
   static constexpr std::uint64_t kPagesBeforeGrowth = 10;
 
-  static bool is_number(std::string_view token) {
-    return !token.empty() && token.find_first_not_of("0123456789") == std::string_view::npos;
-  }
-
   std::uint32_t full_;
   std::uint32_t size_;
   std::uint64_t pages_ = 0;  // since the last change
-  bool has_numbers_ = false;
+  bool is_fixed_ = false;
   std::exception_ptr too_large_;
 };
 

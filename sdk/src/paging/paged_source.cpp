@@ -40,10 +40,13 @@ class PagedSource::Reader {
         options_(options),
         unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")),
         trail_(context_, "empty pages", options.empty_pages.value_or(EmptyPageRule{})),
-        items_{.sizer = detail::PageSizer(options.page_size)},
-        children_{.sizer = detail::PageSizer(options.page_size)} {
-    start_listing(items_);
-    start_listing(children_);
+        sizer_(options.page_size) {
+    if (options.bookmarks && !options.bookmarks_fit_any_size) sizer_.forbid_shrinking();
+    start_listing();
+    const auto fetch_children = [this, &source](const ChildRequest& request) {
+      return replay_.respond(request, [&](const ChildRequest& asked) { return source.fetch_children(asked); });
+    };
+    children_.listing = detail::make_child_listing(context_, options.page_size, fetch_children, replayed_fetch());
   }
 
   void resume(std::string_view state) {
@@ -67,7 +70,7 @@ class PagedSource::Reader {
   [[nodiscard]] detail::PagePosition& mark() { return acknowledged_.position.mark; }
   [[nodiscard]] const detail::TokenTrail& trail() const { return trail_; }
 
-  [[nodiscard]] std::uint32_t page_size() const { return (acknowledged_.position.children.empty() ? items_ : children_).sizer.size(); }
+  [[nodiscard]] std::uint32_t page_size() const { return sizer_.size(); }
 
   // The first poll deals with a stale position, a bad item and a page that is too large.
   void probe() {
@@ -138,12 +141,10 @@ class PagedSource::Reader {
  private:
   // The source's items, or the children of one of them.
   struct Level {
-    detail::PageSizer sizer;
-    std::unique_ptr<detail::Listing> listing = {};
-    std::uint32_t listing_size = 0;  // the page size that it was started with
-    std::vector<Item> page = {};     // without the items that earlier pages emitted
-    std::size_t reported = 0;        // unreadable items below this index are counted
-    std::uint64_t due_ns = 0;        // of the next request
+    std::unique_ptr<detail::Listing> listing;
+    std::vector<Item> page;    // without the items that earlier pages emitted
+    std::size_t reported = 0;  // unreadable items below this index are counted
+    std::uint64_t due_ns = 0;  // of the next request
   };
 
   struct Progress {
@@ -162,47 +163,44 @@ class PagedSource::Reader {
     throw OutcomeError(*held_failure_);
   }
 
+  // A stored token may hold a page number, and items without cursors are recognised only within their page.
+  bool depends_on_page_size(const PageRequest& request, const Page& page) {
+    if (options_.bookmarks) return false;  // the constructor has decided
+    const bool has_token = !request.page_token.empty() || !page.next_token.empty();
+    if (page.items.empty()) return has_token && (options_.newest_first || !mark().cursor);
+    return !page.items.front().cursor || (has_token && options_.newest_first);
+  }
+
   Page fetch_items(const PageRequest& request) {
     Page page = source_.fetch(request);
     follows_token_ = !page.next_token.empty();
-    const bool has_cursors = !page.items.empty() && page.items.front().cursor;
-    const bool stores_tokens = options_.bookmarks || options_.newest_first || (!has_cursors && !mark().cursor);
-    if (stores_tokens) items_.sizer.check_stored_tokens(request.page_token, page);
+    if (depends_on_page_size(request, page)) sizer_.forbid_shrinking();
     return page;
   }
 
-  Page fetch_children(const ChildRequest& request) {
-    Page page = source_.fetch_children(request);
-    children_.sizer.check_stored_tokens(request.page_token, page);
-    return page;
+  detail::FetchPage replayed_fetch() {
+    return [this](const PageRequest& request) {
+      return replay_.respond(request, [this](const PageRequest& asked) { return fetch_items(asked); });
+    };
   }
 
   // A new listing continues at the acknowledged position, as after a restart.
-  void start_listing(Level& level) {
-    const bool is_children = &level == &children_;
-    if (level.listing && (is_children || !options_.bookmarks)) context_.clear_condition(detail::kStuckCode, is_children ? "children" : "");
+  void start_listing() {
+    if (items_.listing && !options_.bookmarks) context_.clear_condition(detail::kStuckCode);
     PagingOptions options = options_;
-    options.page_size = level.listing_size = level.sizer.size();
-    const auto fetch_now = [this](const PageRequest& request) { return fetch_items(request); };
-    const auto fetch = [this, fetch_now](const PageRequest& request) { return replay_.respond(request, fetch_now); };
-    if (is_children) {
-      const auto fetch_next = [this](const ChildRequest& request) {
-        return replay_.respond(request, [this](const ChildRequest& asked) { return fetch_children(asked); });
-      };
-      level.listing = detail::make_child_listing(context_, options.page_size, fetch_next, fetch);
-      return;
-    }
+    options.page_size = listing_size_ = sizer_.size();
     const auto make_listing = options.newest_first ? detail::make_newest_first_listing : detail::make_oldest_first_listing;
-    level.listing =
-        options.bookmarks ? detail::make_bookmark_listing(options, trail_, fetch) : make_listing(context_, options.page_size, fetch);
+    items_.listing = options.bookmarks ? detail::make_bookmark_listing(options, trail_, replayed_fetch())
+                                       : make_listing(context_, options.page_size, replayed_fetch());
     if (lookback_of(options) > Duration(0)) {
-      level.listing = detail::with_lookback(std::move(level.listing), context_, options, lookback_of(options), fetch_now);
+      const auto fetch_now = [this](const PageRequest& request) { return fetch_items(request); };
+      items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
     }
   }
 
   // Returns false if the page was too large, and the next poll is to request a smaller one.
   bool load_page(Level& level) {
-    if (level.listing_size != level.sizer.size()) start_listing(level);
+    if (&level == &items_ && listing_size_ != sizer_.size()) start_listing();
     level.page = std::vector<Item>();  // frees its memory before the next page is parsed
     held_failure_.reset();
     if (options_.bookmarks && &level == &items_) trail_.note_request(source_.request_digest(mark().page_token));
@@ -212,7 +210,10 @@ class PagedSource::Reader {
     } catch (const std::exception& error) {
       const auto* const outcome = dynamic_cast<const OutcomeError*>(&error);
       replay_.end_attempt(outcome != nullptr && detail::is_throttled(*outcome));
-      if (dynamic_cast<const PageTooLarge*>(&error) != nullptr && level.sizer.shrink()) return false;
+      if (&level == &items_ && dynamic_cast<const PageTooLarge*>(&error) != nullptr && sizer_.shrink()) {
+        context_.log(LogLevel::kInfo, "requesting " + std::to_string(sizer_.size()) + " items per page, because " + error.what());
+        return false;
+      }
       if (outcome != nullptr && blames_an_item(outcome->outcome())) {
         throw FatalError(outcome->outcome().code, "fetch threw a RecordError, which fails its whole page: " + outcome->outcome().text,
                          {.hint = "make fetch return the item with Item::problem to reject it, or with Item::skip to pass over it"});
@@ -224,7 +225,7 @@ class PagedSource::Reader {
     if (level.page.size() < level.page.capacity() / 2) level.page.shrink_to_fit();
     level.reported = 0;
     level.due_ns = loaded.is_idle ? time_after_ns(context_.monotonic_ns(), options_.poll_interval) : 0;
-    level.sizer.grow(/*may_restart=*/loaded.is_idle || !follows_token_ || options_.bookmarks || &level == &children_);
+    if (&level == &items_) sizer_.grow(/*may_restart=*/loaded.is_idle || !follows_token_ || options_.bookmarks);
     return true;
   }
 
@@ -274,6 +275,8 @@ class PagedSource::Reader {
   Counter unreadable_;
   detail::Replay replay_;
   detail::TokenTrail trail_;  // of the bookmarks
+  detail::PageSizer sizer_;
+  std::uint32_t listing_size_ = 0;  // the page size of the items' listing
   std::uint64_t held_until_ns_ = 0;
   std::optional<Outcome> held_failure_;  // reported instead of a request until then
   Level items_;

@@ -33,4 +33,4 @@ class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
     def record(self, item: dict[str, Any]) -> sluice.Record:
         # TODO(connector-author): say which items are bad or unwanted. They stay in the page, so that the cursor passes them.
         problem = "it is marked as invalid" if item.get("invalid") else None
-        return sluice.Record(item, cursor=[item["updated"], item["id"]], problem=problem, skip=bool(item.get("draft")))
+        return sluice.Record(item, cursor=[item["updated"], item.get("id")], problem=problem, skip=bool(item.get("draft")))

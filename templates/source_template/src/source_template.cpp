@@ -27,7 +27,7 @@ class SourceTemplate final : public sluice::PagedSource {
     const sluice::JsonResponse response = api_.get_json("/items", query);
     sluice::Page page;
     for (const sluice::JsonValue row : sluice::require_array(response.json(), "items")) {
-      const auto cursor = sluice::Cursor::timestamp(sluice::require_int64(row, "updated"), sluice::require_text(row, "id"));
+      const auto cursor = sluice::Cursor::timestamp(sluice::require_int64(row, "updated"), std::string(row["id"].text()));
       sluice::Item& item = page.items.emplace_back(sluice::json_item(row, cursor));
       // TODO(connector-author): say which items are unwanted or bad. They stay in the page, so that the cursor passes them.
       item.skip = row["draft"].as_bool().value_or(false);

@@ -57,7 +57,7 @@ class Sources(unittest.TestCase):
 
     def test_an_id_as_the_cursor(self):
         self.expect("After an update.*an id alone", ('"since": cursor[0] if cursor else None', '"after": cursor or 0'),
-                    ('[item["updated"], item["id"]]', 'item["id"]'))
+                    ('[item["updated"], item.get("id")]', 'item["id"]'))
 
     def test_no_look_back(self):
         self.expect("behind a newer one.*set `cursor_lookback`", ("timedelta(minutes=1)", "None"))

@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <vector>
 
+#include <sluice/http/pacer.hpp>
 #include <sluice/paging/source.hpp>
 #include <sluice/retry_call.hpp>
 #include <sluice/testing/sink_driver.hpp>
@@ -72,6 +73,20 @@ struct SinkWithItsOwnCheck : ConnectingSink<OpeningConfig> {
   void open() override { check_connectivity(context, config.connect.policy(), connect); }
 };
 
+struct SinkWithItsOwnRetries : ConnectingSink<OpeningConfig> {
+  using ConnectingSink::ConnectingSink;
+  void open() override { retry_or_throw(context, config.connect.policy(), connect); }
+};
+
+struct PacedSink : ConnectingSink<OpeningConfig> {
+  using ConnectingSink::ConnectingSink;
+  void open() override {
+    pacer.acquire();
+    connect();
+  }
+  HttpPacer pacer{"http://127.0.0.1:1", /*requests_per_second=*/0.001, context};
+};
+
 struct SinkWithItsOwnPolicy : ConnectingSink<OpeningConfig> {
   using ConnectingSink::ConnectingSink;
   static RetryPolicy connect_policy(const Config& /*config*/) { return {.max_attempts = 2}; }
@@ -106,6 +121,16 @@ TEST_F(Opening, RetriesOpenUntilItSucceeds) {
 TEST_F(Opening, DoesNotMultiplyAConnectorsOwnCheck) {
   EXPECT_EQ(testing::SinkOf<SinkWithItsOwnCheck>()->open(kFourAttempts).value_or(Outcome{}).text, "down (after 4 attempts)");
   EXPECT_EQ(attempts, 4);
+}
+
+TEST_F(Opening, DoesNotMultiplyAConnectorsOwnRetries) {
+  EXPECT_EQ(testing::SinkOf<SinkWithItsOwnRetries>()->open(kFourAttempts).value_or(Outcome{}).text, "down (after 4 attempts)");
+  EXPECT_EQ(attempts, 4);
+}
+
+TEST_F(Opening, KeepsTheRequestLimitBetweenAttempts) {
+  EXPECT_EQ(testing::SinkOf<PacedSink>()->open(kFourAttempts).value_or(Outcome{}).code, "http.rate_limited");
+  EXPECT_EQ(attempts, 1);
 }
 
 TEST_F(Opening, TakesThePolicyOfTheClass) {

@@ -103,7 +103,7 @@ TEST_F(PagingSizes, EndTheWarningOfASmallPage) {
 TEST_F(PagingSizes, ShrinkInsideAListingOfTokens) {
   SizedSource::list = [this](const PageRequest& request) {
     const std::int64_t first = request.page_token.empty() ? 0 : std::stoll(request.page_token.substr(1));
-    Page page = page_from(first, request.limit, /*has_cursors=*/false);
+    Page page = page_from(first, request.limit, /*has_cursors=*/true);
     if (first + request.limit < count_) page.next_token = 't' + std::to_string(first + request.limit);
     return page;
   };
@@ -122,15 +122,15 @@ TEST_F(PagingSizes, ReportAPageThatCannotShrink) {
 
 TEST_F(PagingSizes, StayIfTheStoredTokenMayBeAPageNumber) {
   SizedSource::list = [this](const PageRequest& request) {
-    const std::int64_t number = request.page_token.empty() ? 0 : std::stoll(request.page_token);
+    const std::int64_t number = request.page_token.empty() ? 0 : std::stoll(request.page_token.substr(6));
     Page page = page_from(number * request.limit, request.limit, /*has_cursors=*/false);
-    page.next_token = std::to_string(number + 1);
+    page.next_token = "?page=" + std::to_string(number + 1);
     return page;
   };
   ASSERT_FALSE(source_->open(kConfig));
   EXPECT_EQ(read(10).value_or(Outcome{}).text, "too large");
   EXPECT_EQ(read_, 16);
-  // A restart at that token has not yet seen a number.
+  // A restart at that token has not yet seen a page.
   const std::optional<std::string> state = source_->stored_state();
   ASSERT_FALSE(source_->close());
   ASSERT_FALSE(source_->open(kConfig, state));

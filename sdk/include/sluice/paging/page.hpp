@@ -91,8 +91,8 @@ class PageTokenExpired : public ConnectorError {
   PageTokenExpired() : ConnectorError("paging.token_expired", "the back end no longer accepts the page token") {}
 };
 
-// Thrown by fetch or fetch_children, as HttpApi does, when a response exceeds a limit. The source asks for half as many items, and returns
-// to its page size later. It reports the error if the page cannot shrink.
+// Thrown by fetch, as HttpApi does, when a response exceeds a limit. The source asks for half as many items, and returns to its page size
+// later. It reports the error instead if it must store page tokens: for items without cursors, and in a newest-first listing with tokens.
 class PageTooLarge : public ConnectorError {
  public:
   using ConnectorError::ConnectorError;

@@ -26,6 +26,8 @@ struct PagingOptions {
   bool bookmarks = false;
   // Only with bookmarks. Unset means that empty pages make progress too, so any number may follow each other.
   std::optional<EmptyPageRule> empty_pages = {};
+  // Only with bookmarks: they hold no page number, so pages may shrink after a PageTooLarge.
+  bool bookmarks_fit_any_size = false;
 };
 
 // Base of a source that reads a table or an API page by page. It stores the position together with the records, emits a page again if the

@@ -42,18 +42,18 @@ class Level(NamedTuple):
 
 
 class Starter(NamedTuple):
-    """Starts the listing of the source's records, or of the children, with the page size of `sizer`."""
+    """Starts the listing of the source's records with the page size of `sizer`."""
 
     sizer: PageSizer
     start: Callable[[Any], Level]  # at a stored state
 
 
 class Reader:
-    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Starter, children: Starter, state: Any, replay: Replay,
+    def __init__(self, context: Context, poll_interval: Callable[[], timedelta], items: Starter, children: Level, state: Any, replay: Replay,
                  probe: Probe) -> None:
         self._context, self._poll_interval, self._replay, self._probe = context, poll_interval, replay, probe
-        self._item_starter, self._child_starter = items, children
-        self._items, self._children = items.start(state), children.start(state)
+        self._starter = items
+        self._items, self._children = items.start(state), children
         self._in_flight: dict[int, tuple[Level, Level]] = {}  # the progress before each batch that has no result yet
         self._failure: Exception | None = None
 
@@ -113,8 +113,8 @@ class Reader:
         It also returns False if the page was too large, and the next poll is to request a smaller one.
         """
         reads_children = bool(self._children.position.listings)
-        sizer, start = self._child_starter if reads_children else self._item_starter
-        if self._level.listing.limit != sizer.size:  # a token may be valid for only one page size, so the listing continues as after a restart
+        sizer, start = self._starter
+        if not reads_children and self._level.listing.limit != sizer.size:  # a token may be valid for only one page size, so the listing continues as after a restart
             self._level.listing.retire()
             self._level = start(as_stored(self._state()))
         listing, position = self._level.listing, self._level.position
@@ -124,7 +124,8 @@ class Reader:
         except Exception as error:
             failure = classify(error, "poll")
             self._replay.end_attempt(is_throttled(failure))
-            if isinstance(failure, PageTooLarge) and sizer.shrink(failure):
+            if not reads_children and isinstance(failure, PageTooLarge) and sizer.shrink(failure):
+                self._context.log.info("requesting %d items per page, because %s", sizer.size, failure.text)
                 self._level = Level(listing, position)
                 return False
             self._failure = error if has_progress() else None
@@ -133,7 +134,8 @@ class Reader:
                 raise
             return False
         self._replay.end_attempt(was_throttled=False)
-        sizer.grow(may_restart=page.is_idle or reads_children)
+        if not reads_children:
+            sizer.grow(may_restart=page.is_idle)
         is_stale = self._probe.take_replayed() and not page.records
         self._level = Level(listing, page.start, page, due=time.monotonic() + self._poll_interval().total_seconds() if page.is_idle and not is_stale else 0.0)
         return True
