@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
 #include <sluice/json_writer.hpp>
 
@@ -15,27 +14,21 @@
 namespace sluice::sql {
 namespace {
 
-std::string loaded_column_json(const LoadedTable::Column& column) {
-  std::string out;
-  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+void write_loaded_column(const LoadedTable::Column& column, JsonWriter& json) {
   json.begin_object().key("name").string(column.name).key("type").string(format_type(column.type)).key("native").string(column.native);
   json.key("required").boolean(column.required).key("generated").boolean(column.generated).key("widens").boolean(column.widens);
   json.end_object();
-  return out;
 }
 
-// The response has a space after each comma of its two arrays, which JsonWriter does not write.
 std::string loaded_table_json(const LoadedTable& table) {
-  std::string key;
-  for (const std::string& name : table.key) append_item(key, cdc::json_quote(name));
-  std::string columns;
-  for (const LoadedTable::Column& column : table.columns) append_item(columns, loaded_column_json(column));
   std::string out;
   JsonWriter json(out, JsonWriter::Text::kUnchecked);
   json.begin_object().key("name").string(table.name).key("exists").boolean(table.exists).key("has_rows");
   table.has_rows ? json.boolean(*table.has_rows) : json.null();
   json.key("is_ours").boolean(table.is_ours).key("may_hide_references").boolean(table.may_hide_references);
-  json.key("key").raw(fmt::format("[{}]", key)).key("columns").raw(fmt::format("[{}]", columns)).key("known");
+  json.key("key").strings(table.key).key("columns").begin_array();
+  for (const LoadedTable::Column& column : table.columns) write_loaded_column(column, json);
+  json.end_array().key("known");
   if (table.known) {
     json.begin_object().key("files").number(table.known->files).key("last_entry").number(table.known->last_entry).end_object();
   } else {

@@ -24,13 +24,11 @@ EXCEPTIONS = {
     "lib/mongodb/document_table.cpp": "text to search for",
     "lib/parquet/block_reader.cpp": "text to search for",
     "lib/readers/container_line.cpp": "text to skip",
-    "lib/sql/load_steps.cpp": "two arrays of the response have a space after each comma",
     "sinks/iceberg_sink/sluice_iceberg/json_value.py": "the json module cannot keep the spelling of a number",
     "sinks/iceberg_sink/sluice_iceberg/stored_rows.py": "a PostgreSQL array",
     "sinks/iceberg_sink/sluice_iceberg/values.py": "one template wraps each value of a column",
     "sinks/influxdb_sink/src/source_point.cpp": "text to search for",
     "sinks/s3_sink/src/connect_value.cpp": "text to search for",
-    "sinks/sqlite_sink/src/load.cpp": "an array of the response has a space after each comma",
     "sources/mongodb_source/src/extended_json.cpp": "the spelling of MongoDB's Java driver has spaces",
 }
 

@@ -36,7 +36,9 @@ void refuse_if_rejected(const std::function<void()>& work) {
 }
 
 std::string count_tables(Target& target, const std::string& step, JsonValue tables) {
-  std::string list;
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("tables").begin_array();
   for (const JsonValue table : tables) {
     const std::string topic = to_topic_name(table["topic"].text());
     const std::string name = target.name_of({.stream = table["stream"].text(),
@@ -46,15 +48,10 @@ std::string count_tables(Target& target, const std::string& step, JsonValue tabl
                                              .table = table["name"].text()});
     const bool exists = target.inspect(name).has_value();
     if (exists && step == "truncate") target.run("DELETE FROM " + quote(name));
-    std::string item;
-    JsonWriter json(item, JsonWriter::Text::kUnchecked);
     json.begin_object().key("name").string(name).key("rows");
     (exists ? json.number(count_rows(target, name, step == "count")) : json.null()).end_object();
-    add(list, item);
   }
-  // The array has a space after each comma, which JsonWriter does not write.
-  std::string response;
-  JsonWriter(response).begin_object().key("tables").raw(fmt::format("[{}]", list)).end_object();
+  json.end_array().end_object();
   return response;
 }
 
