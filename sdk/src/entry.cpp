@@ -30,6 +30,7 @@ const sluice_descriptor* factory_descriptor(std::uint32_t index) noexcept {
 std::string declaration_of(const Registration& registration) {
   constexpr const char* kKindNames[] = {"", "bytes", "objects", "rows", "changes"};
   const char* const file = job_declaration(registration.descriptor.id);
+  if (file != nullptr && registration.records.kind == RecordKind::kObjects) return file;  // the default
   const std::string kind = kKindNames[static_cast<std::size_t>(registration.records.kind)];
   return (kind.empty() ? "" : "produces = \"" + kind + "\"\n") + (file == nullptr ? "" : file);
 }
