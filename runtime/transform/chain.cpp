@@ -53,6 +53,16 @@ Result<void> mark_database_text(RecordView& record, Arena& arena) {
   return {};
 }
 
+Result<void> drop_whole_row_header(RecordView& record, Arena& arena) {
+  if (!record.headers.find(cdc::kWholeRowHeader)) return {};
+  Headers others;
+  for (const HeaderView header : record.headers) {
+    if (header.name != cdc::kWholeRowHeader) SLUICE_CHECK(others.add(header));
+  }
+  record.headers = HeadersView::from_checked(as_bytes(arena.copy(as_text(others.view().encoded()))));
+  return {};
+}
+
 void describe_columns(Event& event, std::string_view header, std::string_view text, Arena& arena) {
   Value* const headers = text.empty() ? nullptr : event.metadata(arena).find("headers");
   if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, header, Value::string(text));
@@ -280,6 +290,7 @@ class PlannedChain final : public Chain {
     encoding_ = "output_format";
     SLUICE_CHECK(drop_schema_header(plan_.decoder.get(), record, output_arena_));
     SLUICE_CHECK(drop_schema_header(plan_.encoder.get(), record, output_arena_));
+    if (!plan_.keeps_whole_rows && !event.tombstone) SLUICE_CHECK(drop_whole_row_header(record, output_arena_));
     if (plan_.marks_database_text && !event.outbox_message) SLUICE_CHECK(mark_database_text(record, output_arena_));
     SLUICE_CHECK(plan_.schemas.describe(described_[index_of(event)], event, record, output_arena_));
     if (event.tombstone) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "codec/value/json.hpp"
+#include "runtime/transform/whole_rows.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -130,6 +131,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   const bool converts = input.type == "connect_json" || (connect_types != nullptr && connect_types->is_true());
   plan.marks_database_text = converts && make_builtin_codec(output.type) != nullptr;
   plan.schemas.set_formats(plan.builtin_input, make_builtin_codec(output.type) != nullptr);
+  plan.keeps_whole_rows = transform::keeps_whole_rows(config_json);
   plan.is_identity = plan.stages.empty() && input.type == "auto" && output.type == "auto";
   return plan;
 }

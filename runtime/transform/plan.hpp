@@ -24,6 +24,7 @@ struct Plan {
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
   bool is_identity = false;       // of payloads; keys may still be converted
   bool tolerates_text = false;    // in a record that is labelled as JSON
+  bool keeps_whole_rows = true;
   bool routes = false;
   bool is_stateless = true;
   bool marks_database_text = false;  // the output is JSON whose strings are in PostgreSQL's text format

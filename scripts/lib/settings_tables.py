@@ -37,7 +37,8 @@ ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "c
 URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
 # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition. A page does not name them.
 UNLISTED = {
-    "accept_unlogged_risk", "acknowledge_gaps_before", "allow_approximation", "connect_schemas", "create_scope", "csv.infer_types", "csv.survey",
+    "accept_unlogged_risk", "acknowledge_gaps_before", "add_key_columns", "allow_approximation", "connect_schemas", "create_scope",
+    "csv.infer_types", "csv.survey",
     "default_id", "defer_tables", "detect_format", "detect_tables", "existing_files", "export", "export_codec", "export_columns",
     "export_compression", "export_file", "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types",
     "keep_existing_rows", "keep_types",

@@ -81,17 +81,20 @@ void RowPreparer::adapt_without_record_key(RowChange& change, std::size_t fields
   change.match = std::move(match);
 }
 
-void RowPreparer::clear_absent_fields(RowChange& change) {
-  if (change.operation != ChangeOperation::kUpsert || !settings_.payload_column.empty() || settings_.load.has_plan()) return;
+std::vector<Field> RowPreparer::absent_fields(const RowChange& change) {
+  if (!whole_row_.is_set() || change.operation != ChangeOperation::kUpsert) return {};
+  if (!settings_.payload_column.empty() || settings_.load.has_plan()) return {};
   const PlannedTable* const table = tables_.find(change);
-  if (table == nullptr) return;
+  if (table == nullptr) return {};
   present_.clear();
   for (const Field& field : change.values) present_.push_back(table->column(field.name));
   std::ranges::sort(present_);
+  std::vector<Field> absent;
   for (const Column* const column : table->optional_columns()) {
     if (std::ranges::binary_search(present_, column) || !whole_row_.covers(column->name)) continue;
-    change.values.push_back({.name = *absent_names_.insert(column->name).first, .value = null_});
+    absent.push_back({.name = *absent_names_.insert(column->name).first, .value = null_});
   }
+  return absent;
 }
 
 bool RowPreparer::prepare(const Record& record, RowChange& change) {
@@ -132,8 +135,17 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   }
   if (!order_.admit(record, change, key_)) return false;
   if (record.is_tombstone()) return true;
-  plans_record_key || change.values.size() == fields ? adapt_table(change) : adapt_without_record_key(change, fields);
-  if (whole_row_.is_set()) clear_absent_fields(change);
+  const std::size_t key_fields = plans_record_key ? 0 : change.values.size() - fields;
+  const auto adapt = [&] { key_fields == 0 ? adapt_table(change) : adapt_without_record_key(change, change.values.size() - key_fields); };
+  adapt();
+  std::vector<Field> absent = absent_fields(change);
+  // Someone may have given a column a default, which protects its values.
+  if (!absent.empty() && reloaded_.emplace(change.schema, change.table).second) {
+    tables_.reload(change);
+    adapt();
+    absent = absent_fields(change);
+  }
+  change.values.insert(change.values.end(), absent.begin(), absent.end());
   return true;
 }
 

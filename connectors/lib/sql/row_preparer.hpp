@@ -66,7 +66,8 @@ class RowPreparer {
   void choose_upsert_key(const Record& record, RowChange& change);
   // Plans as if the row had only its first fields, and no key.
   void adapt_without_record_key(RowChange& change, std::size_t fields);
-  void clear_absent_fields(RowChange& change);
+  // A null for each column that a whole row clears.
+  [[nodiscard]] std::vector<Field> absent_fields(const RowChange& change);
 
   const Database database_;
   const SinkSettings& settings_;

@@ -5,12 +5,12 @@
 #include <span>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
 #include <fmt/format.h>
 
+#include <sluice/change/headers.hpp>
 #include <sluice/change/table_schema.hpp>
-#include <sluice/json_document.hpp>
 
 #include "connectors/lib/sql/stored_names.hpp"
 
@@ -19,29 +19,20 @@ namespace sluice::sql {
 // What cdc::kWholeRowHeader says about the current record.
 class WholeRow {
  public:
-  // Returns true if the header differs from that of the previous record. Throws RecordError.
+  // Returns true if the answer differs from that for the previous record.
   bool read(const Record& record) {
-    const std::string_view header = header_or_empty(record, cdc::kWholeRowHeader);
-    if (header == header_) return false;
-    JsonDocument document;
-    const JsonValue list = header.starts_with('[') ? document.parse(header) : JsonValue();
-    fields_.clear();
-    for (const JsonValue field : list) fields_.emplace_back(field.text());
-    header_ = header;
-    return true;
+    const bool was_set = std::exchange(is_set_, header_or_empty(record, cdc::kWholeRowHeader) == "true");
+    return was_set != is_set_;
   }
 
-  [[nodiscard]] bool is_set() const { return header_ == "true" || !fields_.empty(); }
+  [[nodiscard]] bool is_set() const { return is_set_; }
 
   // Whether the column must become null if the row has no field for it.
-  [[nodiscard]] bool covers(std::string_view column) const {
-    if (!is_set() || column.starts_with("_sluice_")) return false;
-    return fields_.empty() || std::ranges::any_of(fields_, [&](const std::string& field) { return is_column_of(field, column); });
-  }
+  [[nodiscard]] bool covers(std::string_view column) const { return is_set_ && !column.starts_with("_sluice_"); }
 
   // Rejects a tombstone whose bare key belongs to another column than `key`, where it would delete no row or a wrong one.
   void check_tombstone(const Record& record, std::span<const std::string> key, std::string_view error_code) {
-    if (!is_set() || key.size() != 1 || record.key_or_empty().starts_with('{')) return;
+    if (header_or_empty(record, cdc::kWholeRowHeader).empty() || key.size() != 1 || record.key_or_empty().starts_with('{')) return;
     const TableSchema* const table = schemas_.read(record);
     if (table == nullptr) return;
     const auto declared = std::ranges::find_if(table->columns, &TableColumn::key);
@@ -56,8 +47,7 @@ class WholeRow {
     return same_ignoring_case(field, column) || is_stored_as(field, column);
   }
 
-  std::string header_;
-  std::vector<std::string> fields_;  // empty unless the header lists them
+  bool is_set_ = false;
   TableSchemaReader schemas_;
 };
 

@@ -81,6 +81,9 @@ class DeclarationReader {
     if (root.contains("origin")) out.origin = texts(root, "origin");
     out.acknowledges = take(root, "acknowledges", json::kind::bool_) == true;
     out.misses_updates = take(root, "misses_updates", json::kind::bool_) == true;
+    out.sends_nulls = take(root, "sends_nulls", json::kind::bool_) == true;
+    out.misses_late_rows = take(root, "misses_late_rows", json::kind::bool_) == true;
+    out.sends_deletes = take(root, "sends_deletes", json::kind::bool_) == true;
     json::object tables = table(root, "tables");
     out.tables = {.all = text(tables, "all"), .quote = text(tables, "quote")};
     if (!tables.empty()) note(fmt::format("[tables] has no key `{}`", std::string_view(tables.begin()->key())));

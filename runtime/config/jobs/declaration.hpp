@@ -103,6 +103,9 @@ struct JobDeclaration {
   std::optional<std::vector<std::string>> origin{};  // the settings that identify a source's server
   bool acknowledges = false;                         // the source's server drops a message once the log has it
   bool misses_updates = false;                       // the source does not read a row again when it changes
+  bool sends_nulls = false;                          // a row has a null for each column without a value
+  bool misses_late_rows = false;                     // the source does not read a row that is written at or before its cursor
+  bool sends_deletes = false;                        // the source emits a tombstone for each deleted row
   std::vector<std::string> node_local_with{};        // settings that name local files
   std::vector<JobDefaults> defaults{};
   JobUrl url{};

@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <sluice/change/headers.hpp>
 
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/jobs/database_rules.hpp"
@@ -18,6 +20,7 @@
 #include "runtime/config/transform_config.hpp"
 #include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
+#include "runtime/transform/whole_rows.hpp"
 
 namespace sluice::config {
 namespace json = boost::json;
@@ -105,6 +108,7 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
   if (const Tree* const event = document.find("event")) member.event = tree_to_json(*event);
   const std::string format = string_at(document, "output_format");
   member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";
+  member.keeps_whole_rows = transform::keeps_whole_rows(json::serialize(tree_to_json(document)));
   member.base["edition"] = job.edition;
   return member;
 }
@@ -132,8 +136,45 @@ void add_topic_options(Tree& source, Tree options, std::vector<Finding>& finding
   streams->front() = std::move(options);
 }
 
+// Finds the SQL sinks in which the whole rows of one source would clear the columns of another.
+class SharedTables {
+ public:
+  explicit SharedTables(const JobFile& job) : has_several_sources_(std::ranges::count_if(job.ends, &JobFile::End::is_source) > 1) {
+    const auto may_route = [](const Tree& part) {
+      const std::string text = json::serialize(tree_to_json(part));
+      return text.contains(R"("type":"route)") || text.contains("Router\"") || text.contains(R"("$topic")");
+    };
+    routes_ = std::ranges::any_of(job.transforms, may_route) || std::ranges::any_of(job.ends, may_route, &JobFile::End::table);
+  }
+
+  // Each source has its own topic, which names the table by default.
+  [[nodiscard]] bool is_shared(const JobMember& sink) const {
+    if (!has_several_sources_ || !setting_schemas(sink.connector).contains("key_columns")) return false;
+    const json::value* const table = sink.settings.if_contains("table");
+    const std::string name = table != nullptr ? json::serialize(*table) : "{topic}";
+    return routes_ || (!name.contains("{topic}") && !name.contains("{plain_name}"));
+  }
+
+  // `index` is in ExpandedJob::connectors.
+  void add_sink(std::size_t index) { sinks_.insert(index); }
+
+  // The step is in the sink, so that it covers stored records too, and a new source leaves the others running.
+  void mark_rows_as_partial(ExpandedJob& part) const {
+    const json::object step{{"type", "add_fields"}, {"fields", json::object{{fmt::format("$headers.{}", cdc::kWholeRowHeader), "false"}}}};
+    for (const std::size_t index : sinks_) {
+      Tree& sink = part.connectors[index];
+      append_steps(sink, {}, Tree::Array(1, json_to_tree(step, Tree(false, sink.origin))));
+    }
+  }
+
+ private:
+  bool has_several_sources_;
+  bool routes_ = false;
+  std::set<std::size_t> sinks_;
+};
+
 std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
-                                                  std::vector<Finding>& findings) {
+                                                  SharedTables& shared, std::vector<Finding>& findings) {
   ExpandedJob out;
   JobSpec spec{.unique_name = "sluice_" + job.name,
                .limits_retention = may_limit_retention(job, daemon),
@@ -172,6 +213,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
   const bool reads_every_route = !may_leave_pattern && std::any_of(out.connectors.begin() + 1, out.connectors.end(),
                                                                    [](const Tree& sink) { return sink.find("streams") == nullptr; });
   spec.frees_events = job.edition >= 3 && reads_every_route && job.topic.find("cleanup") == nullptr;
+  for (JobMember& sink : spec.sinks) sink.shares_table = shared.is_shared(sink);
   const auto plan = plan_connectors(spec);
   if (!plan) {
     findings.push_back(error_at(job.origin, plan.error().message()));
@@ -184,6 +226,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     Tree& sink = out.connectors[i + 1];
     check_steps_on_bson(sink, source_config, findings);
     add_derived(sink, plan->sinks[i].file);
+    if (plan->sinks[i].needs_partial_rows) shared.add_sink(i + 1);
     if (!plan->sinks[i].note.empty()) out.notes.insert(plan->sinks[i].note);
     if (job.edition < 3 && replaces_rows_by_default(spec.sinks[i], plan->sinks[i])) out.replacing_sinks.insert(spec.sinks[i].key);
     for (const auto& setting : plan->sinks[i].rewritten_settings) {
@@ -208,15 +251,17 @@ std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon
 std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
                                       std::vector<Finding>& findings) {
   std::vector<ExpandedJob> parts;
+  SharedTables shared(job);
   for (const JobFile::End& source : job.ends) {
     if (!source.is_source) break;
     JobFile part = job;
     std::erase_if(part.ends, [&](const JobFile::End& end) { return end.is_source && end.name != source.name; });
-    auto expanded = expand_with_one_source(part, daemon, plugins, findings);
+    auto expanded = expand_with_one_source(part, daemon, plugins, shared, findings);
     if (!expanded) return std::nullopt;
     parts.push_back(*std::move(expanded));
   }
   if (parts.size() == 1) return std::move(parts.front());
+  for (ExpandedJob& part : parts) shared.mark_rows_as_partial(part);
   unify_event_rules(parts);
   return join_sources(job, parts, findings);
 }

@@ -62,8 +62,11 @@ void describe_key_field(JobDeclaration& source, const std::string& field) {
   offer["transforms"].emplace_array().emplace_back(json::object{{"type", "add_fields"}, {"fields", std::move(fields)}});
 }
 
-bool sends_whole_rows(const JobDeclaration& source, std::int64_t edition) {
-  return edition >= 4 && !source.key_setting.empty() && source.produces == RecordKind::kRows;
+// A source with a `key_setting` leaves the header to the job. Other rows get it from the SDK, unless they have no need for it.
+bool sends_whole_rows(const JobMember& source, std::int64_t edition) {
+  const JobDeclaration& declaration = source.declaration;
+  return declaration.produces == RecordKind::kRows && !declaration.sends_nulls && source.keeps_whole_rows &&
+         (edition >= 4 || declaration.key_setting.empty());
 }
 
 // Makes the offer `columns` mark each row as whole, in the step that describes it if there is one.
@@ -87,7 +90,7 @@ JobMember adapt_to_settings(JobMember source, std::int64_t edition) {
   const json::value key = settings[declaration.key_setting];
   if (key.is_string() && key != settings_of(declaration.start)[declaration.key_setting])
     describe_key_field(declaration, std::string(key.get_string()));
-  if (sends_whole_rows(declaration, edition)) mark_whole_rows(declaration);
+  if (!declaration.key_setting.empty() && sends_whole_rows(source, edition)) mark_whole_rows(declaration);
   std::erase_if(declaration.offers, [&](const auto& offer) { return !has_settings(settings, offer.second.when); });
   return source;
 }
@@ -161,10 +164,13 @@ Result<RecordKind> accepted_kind(const JobMember& source, const JobMember& sink,
   std::vector<std::string_view> accepted;
   accepted.reserve(accepts.size());
   for (const auto& entry : accepts) accepted.push_back(describe(entry.first));
+  const bool can_unwrap = produced == RecordKind::kChanges && accepts.contains(RecordKind::kObjects);
+  const std::string_view remedy = can_unwrap
+                                      ? R"(add a [[transforms]] step with type = "unwrap_envelope", which turns each event into its row)"
+                                      : "write the job by hand with transforms that convert the records";
   return fail(sluice::Errc::kInvalidArgument,
-              fmt::format("`{}` produces {}, but `{}` accepts only {}; choose another pair, or write the job by hand with transforms that "
-                          "convert the records",
-                          source.connector.id, describe(produced), sink.connector.id, fmt::join(accepted, " and ")));
+              fmt::format("`{}` produces {}, but `{}` accepts only {}; choose another pair, or {}", source.connector.id, describe(produced),
+                          sink.connector.id, fmt::join(accepted, " and "), remedy));
 }
 
 Result<SinkTerms> agree_terms(const JobMember& source, const JobMember& sink, const json::object& layout) {
@@ -259,17 +265,26 @@ bool stores_points(const JobMember& source, const JobMember& sink) {
   return offer != source.declaration.offers.end() && std::ranges::count(offer->second.sinks, sink.connector.id) > 0;
 }
 
-// Rows cannot express a delete. A SQL sink, which has `key_columns`, also keeps the fields that an undescribed row lacks, unless the row
-// is marked as whole. The other sinks replace the row.
+bool gets_whole_rows(const JobSpec& job, const JobMember& sink) {
+  return sends_whole_rows(job.source, job.edition) && sink.keeps_whole_rows;
+}
+
+// Most sources of rows cannot see a delete. A SQL sink, which has `key_columns`, also keeps the fields that an undescribed row lacks,
+// unless the row is marked as whole. The other sinks replace the row.
 std::string missed_changes(const JobSpec& job, const JobMember& sink, const SinkTerms& terms) {
   const JobMember& source = job.source;
   if (source.declaration.produces != RecordKind::kRows || terms.kind == RecordKind::kChanges || terms.wants("row_changes")) return {};
-  const bool keeps_fields = !source.declaration.key_setting.empty() && !sends_whole_rows(source.declaration, job.edition) &&
+  const bool keeps_fields = !source.declaration.sends_nulls && (!gets_whole_rows(job, sink) || sink.shares_table) &&
                             setting_schemas(sink.connector).contains("key_columns");
-  const std::string_view missed = source.declaration.misses_updates ? "updates or deletes"
-                                  : keeps_fields                    ? "removed fields or deletes"
-                                                                    : "deletes";
-  return fmt::format("{} does not send {}, so {} can keep outdated rows.", source.connector.id, missed, sink.connector.id);
+  const bool misses_late_rows = source.declaration.misses_late_rows;
+  std::vector<std::string_view> missed;
+  if (source.declaration.misses_updates || keeps_fields)
+    missed.emplace_back(source.declaration.misses_updates ? "updates" : "removed fields");
+  if (!source.declaration.sends_deletes) missed.emplace_back("deletes");
+  if (misses_late_rows) missed.emplace_back("rows that are written at or before its cursor");
+  if (missed.empty()) return {};
+  return fmt::format("{} does not send {}, so {} can keep outdated rows{}.", source.connector.id, fmt::join(missed, " or "),
+                     sink.connector.id, misses_late_rows ? " and lack late ones" : "");
 }
 
 PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {
@@ -295,6 +310,8 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   PlannedSink planned{.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && !uses_keys};
   const bool is_log = planned.ignores_keys && !sink.settings.contains("mode");  // the user's mode can use keys, as `update` does
   planned.note = is_log ? fmt::format("{} {}.", sink.connector.id, kLogOfRows) : missed_changes(job, sink, terms);
+  planned.needs_partial_rows =
+      sink.shares_table && terms.kind != RecordKind::kChanges && !terms.wants("row_changes") && gets_whole_rows(job, sink);
   return planned;
 }
 

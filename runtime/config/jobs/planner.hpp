@@ -22,6 +22,8 @@ struct JobMember {
   std::string unique_suffix{};     // keeps the unique names of several sources or sinks apart
   boost::json::value event{};      // the user's setting, or null
   bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
+  bool keeps_whole_rows = true;    // the user's steps and formats; see transform::keeps_whole_rows()
+  bool shares_table = false;       // a sink may write the records of several sources to one table
 };
 
 struct JobSpec {
@@ -43,6 +45,7 @@ struct PlannedSink {
   bool ignores_keys = false;                 // the source sends rows, and this sink appends them
   boost::json::object rewritten_settings{};  // values that replace the user's
   std::string note{};                        // a sentence on the source's changes that this sink does not follow, if any
+  bool needs_partial_rows = false;           // it gets whole rows, which would clear the columns of other sources
 };
 
 struct PlannedJob {

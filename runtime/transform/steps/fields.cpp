@@ -3,9 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <sluice/change/headers.hpp>
 
-#include "codec/value/json.hpp"
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "runtime/base/text.hpp"
@@ -208,30 +206,6 @@ StepPtr make_rename_fields(Options& options) {
   });
 }
 
-// The top-level fields that the paths can keep, as a JSON array. Empty if they can keep any field.
-std::string list_kept_fields(std::span<const Path> paths) {
-  Arena arena;
-  Value names = Value::array();
-  for (const Path& path : paths) {
-    if (path.segments().empty() || path.segments().front().type != Path::Segment::Type::kName) return {};
-    std::string name;
-    for (const Path::Segment& segment : path.segments()) {
-      if (segment.type != Path::Segment::Type::kName) break;
-      names.push(arena, Value::string(arena.copy(name.append(name.empty() ? "" : ".").append(segment.name))));
-    }
-  }
-  std::string list;
-  return write_json(names, list) ? list : std::string();
-}
-
-// A row with only the listed fields says nothing about a table's other columns, which another job may write.
-void narrow_whole_row(Event& event, std::string_view kept_fields, Arena& arena) {
-  if (kept_fields.empty() || (event.loaded_metadata.is(Kind::kNull) && !event.source->headers.find(cdc::kWholeRowHeader))) return;
-  const Value* const headers = event.metadata(arena).find("headers");
-  Value* const header = headers != nullptr ? headers->find(cdc::kWholeRowHeader) : nullptr;
-  if (header != nullptr && (header->text() == "true" || header->text().starts_with('['))) *header = Value::string(kept_fields);
-}
-
 StepPtr make_keep_fields(Options& options) {
   KeepTree tree;
   const auto paths = Path::list(options, Path::Matches::kWithFlattened);
@@ -241,11 +215,10 @@ StepPtr make_keep_fields(Options& options) {
     }
     tree.add(path.segments());
   }
-  return editing_step([tree, paths, kept_fields = list_kept_fields(paths)](Event& event, Arena& arena) -> Result<void> {
+  return editing_step([tree, paths](Event& event, Arena& arena) -> Result<void> {
     SLUICE_CHECK(paths.front().check_payload(event, arena));
     for (const Path& path : paths) path.observe(event, arena);
     tree.prune(event.value, arena);
-    narrow_whole_row(event, kept_fields, arena);
     event.modified = true;
     return {};
   });

@@ -177,9 +177,9 @@ class Tables(Case):
     def test_fields_outside_the_source_are_reported(self) -> None:
         self.call("PUT", "", {"mappings": {"_source": {"excludes": ["city"]}, "properties": FIELDS}})
         self.put({"a": {"city": "Oslo", "price": 1}})
-        for edition in 3, 4:
-            sink = self.table.replace("docs", f"docs{edition}")
-            self.assertIn('_source.excludes = ["city"]', self.drain(sink, edition=edition, code=1))
+        self.drain(self.table.replace("docs", "docs3"), edition=3)
+        sink = self.table.replace("docs", "docs4")
+        self.assertIn('_source.excludes = ["city"]', self.drain(sink, code=1))
         self.drain(sink, check_keys=False)
 
 

@@ -78,7 +78,7 @@ void RowWriter::describe(const Record& record) {
 // No later version of a stored row could find that row by a new column.
 void RowWriter::check_described_key() {
   const auto is_missing = [&](const std::string& name) { return table_.find(name) == nullptr; };
-  if (rules_.is_load || !table_.exists() || std::ranges::none_of(description_->key, is_missing)) return;
+  if (rules_.adds_key_columns || !table_.exists() || std::ranges::none_of(description_->key, is_missing)) return;
   if (select_integer(database_, fmt::format("SELECT EXISTS (SELECT 1 FROM {})", quote(table_.name))) != 0)
     sql::KeylessTables(context_, kError, rules_.settings.requires_keys()).refuse_keyed_rows(rules_.shown);
 }

@@ -18,6 +18,7 @@ struct WriteRules {
   std::string shown = {};  // in messages; it differs for a staging table
   bool upserts = false;
   std::vector<std::string> key = {};  // if empty, that of the table or of the description
+  bool adds_key_columns = true;       // also to a table that has rows
   // A load infers no types.
   tables::TableSettings settings = {.create_tables = true, .native_types = true};
   bool is_load = false;                       // rejects a value of another type, instead of keeping its original

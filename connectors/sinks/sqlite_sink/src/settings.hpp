@@ -14,6 +14,7 @@ struct Settings : tables::TableSettings {
   sql::Mode mode = sql::Mode::kInsert;
   std::string table;
   std::vector<std::string> key_columns;
+  bool add_key_columns = true;
   std::string load_json;
   sql::LoadSettings load;
   RetryKeys connect;
@@ -27,6 +28,8 @@ struct Settings : tables::TableSettings {
     b.optional("table", &Settings::table, "{plain_name}", {.min = 1, .max = 1024}, "The table's name, or a template for it.");
     b.optional("key_columns", &Settings::key_columns, {}, {.min = 0, .max = 32},
                "The key in `upsert` mode. The default is the table's primary key, or else the source's key.");
+    b.optional("add_key_columns", &Settings::add_key_columns, true,
+               "Add the source's key to a table whose rows lack it. An upsert never finds those rows.");
     bind_table_key(b, kInferTypes, kInferTypesDescription);
     b.optional("load", &Settings::load_json, "", {.min = 0, .max = 1U << 24U}, sql::kLoadSettingDescription);
     bind_table_key(b, kCreateTables, "Create tables, add columns and change their types.");

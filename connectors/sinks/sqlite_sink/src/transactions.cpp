@@ -48,8 +48,12 @@ RowWriter& Transactions::writer_for(const Batch& batch, const Record& record) {
     if (!has_template) return writers_.try_emplace("", target_, context_, misfits_, *load_rules_).first->second;
   }
   const std::string table = target_.table_of(batch, record);
-  const WriteRules rules{
-      .table = table, .shown = table, .upserts = settings_.mode == sql::Mode::kUpsert, .key = settings_.key_columns, .settings = settings_};
+  const WriteRules rules{.table = table,
+                         .shown = table,
+                         .upserts = settings_.mode == sql::Mode::kUpsert,
+                         .key = settings_.key_columns,
+                         .adds_key_columns = settings_.add_key_columns,
+                         .settings = settings_};
   return writers_.try_emplace(sql::lower_case(table), target_, context_, misfits_, rules).first->second;
 }
 

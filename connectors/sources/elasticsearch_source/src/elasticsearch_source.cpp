@@ -152,7 +152,7 @@ class ElasticsearchSource final : public PagedSource {
         patterns.append_json(text);
         return context().set_condition(
             {.code = kCode,
-             .severity = settings_.check_keys ? Severity::kWarning : Severity::kInfo,
+             .severity = settings_.rows && settings_.check_keys ? Severity::kWarning : Severity::kInfo,
              .text = text,
              .hint = "Load these fields from where the index got them. If you do not need them, set `check_keys = false`."});
       }

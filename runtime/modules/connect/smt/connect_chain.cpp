@@ -329,6 +329,9 @@ class ConnectChain final : public Chain {
     originals.restore(message.value.value);
     if (input.schema != message.value.schema || input.value.fields().data() != message.value.value.fields().data())
       std::erase_if(message.headers, [](const auto& header) { return std::ranges::count(kColumnHeaders, header.first) > 0; });
+    // transform::keeps_whole_rows() knows none of Connect's classes.
+    if (!is_null(message.value.value))
+      std::erase_if(message.headers, [](const auto& header) { return header.first == cdc::kWholeRowHeader; });
     step_ = "output_format";
     if (table_row_) table_row_(message);
   }
