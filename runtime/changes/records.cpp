@@ -22,6 +22,13 @@ bool is_bulk_marker(const RecordView& record) {
   return !record.payload && as_text(record.headers.find(cdc::kMarkerHeader).value_or(Bytes())).starts_with("bulk");
 }
 
+bool begins_first_snapshot(const RecordView& record) {
+  if (!as_text(record.headers.find(cdc::kMarkerHeader).value_or(Bytes())).starts_with("begin")) return false;
+  const boost::json::value info = parse_or_null(as_text(record.headers.find(cdc::kTableHeader).value_or(Bytes())));
+  const auto phase = text_of(info, "phase");
+  return phase == "snapshot" || phase == "streaming";
+}
+
 bool is_part(const RecordView& record) {
   return record.format == SLUICE_FORMAT_RAW && record.headers.find(cdc::kPartHeader) && describes_table(record);
 }

@@ -14,6 +14,8 @@ namespace sluice::changes {
 [[nodiscard]] bool is_marker(const RecordView& record);
 // It stands for changes of rows, so a mirror must not miss it.
 [[nodiscard]] bool is_bulk_marker(const RecordView& record);
+// The truncate event that begins a table's first snapshot. Unlike a reload or a TRUNCATE, it removes no row that a consumer has.
+[[nodiscard]] bool begins_first_snapshot(const RecordView& record);
 // A slice of an event that is too large for one record.
 [[nodiscard]] bool is_part(const RecordView& record);
 [[nodiscard]] bool is_last_part(const RecordView& record);

@@ -6,6 +6,7 @@
 
 #include <sluice/change/headers.hpp>
 
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/condition.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -39,6 +40,12 @@ struct EnvelopeUnwrapper {
     }
     const Value* const operation = event.value.find("op");
     if (operation == nullptr) return fail(Errc::kDecode, "the payload is not a change event: it has no field 'op'");
+    if (changes::begins_first_snapshot(*event.source)) return {};
+    if (operation->text() == "t") {
+      return fail(Errc::kDecode,
+                  "a truncate event, which also begins a reload, has no row, so the destination keeps the table's old rows; "
+                  "remove them there, or drop events with op = \"t\" in an earlier filter step");
+    }
     const bool deleted = operation->text() == "d" || operation->text() == "delete";
     if (deleted && deletes == "drop") return {};
     SLUICE_TRY(Event row, extract_row(event, deleted, arena));

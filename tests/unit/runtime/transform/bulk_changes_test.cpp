@@ -26,7 +26,33 @@ bool keeps_bulk_change(const std::string& step) {
   return shown.contains("owner");
 }
 
+std::string unwrap_truncate(std::string_view marker, const std::string& phase) {
+  const auto chain = Chain::create(json("{`transforms`:[{`type`:`unwrap_envelope`}]}"), {});
+  if (!chain) throw std::invalid_argument(chain.error().message);
+  const std::string table = json("{`name`:`t`,`phase`:`" + phase + "`}");
+  const std::string payload = json("{`before`:null,`after`:null,`op`:`t`}");
+  Headers headers;
+  EXPECT_TRUE(headers.add("sluice.table", as_bytes(table)));
+  EXPECT_TRUE(marker.empty() || headers.add("sluice.marker", as_bytes(marker)));
+  RecordView record{};
+  record.payload = as_bytes(payload);
+  record.headers = headers.view();
+  std::string outcome;
+  (*chain)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) {
+    outcome = result.failure ? "failed" : result.outputs.empty() ? "dropped" : "passed";
+  });
+  return outcome;
+}
+
 }  // namespace
+
+TEST(UnwrappedTruncates, OnlyTheBeginOfAFirstSnapshotIsDropped) {
+  EXPECT_EQ(unwrap_truncate("begin 0 0", "snapshot"), "dropped");
+  EXPECT_EQ(unwrap_truncate("begin 0 0", "streaming"), "dropped");
+  EXPECT_EQ(unwrap_truncate("begin 0 0", "reload"), "failed");
+  EXPECT_EQ(unwrap_truncate("", "snapshot"), "failed");
+  EXPECT_EQ(unwrap_truncate("", "streaming"), "failed");
+}
 
 TEST(BulkChanges, PassAStepThatHidesOtherColumns) {
   EXPECT_TRUE(keeps_bulk_change("{`type`:`mask`,`fields`:[`after.email`,`before.email`]}"));
