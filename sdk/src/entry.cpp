@@ -32,7 +32,8 @@ std::string declaration_of(const Registration& registration) {
   const char* const file = job_declaration(registration.descriptor.id);
   if (file != nullptr && registration.records.kind == RecordKind::kObjects) return file;  // the default
   const std::string kind = kKindNames[static_cast<std::size_t>(registration.records.kind)];
-  return (kind.empty() ? "" : "produces = \"" + kind + "\"\n") + (file == nullptr ? "" : file);
+  const char* const deletes = registration.records.deletes ? "sends_deletes = true\n" : "";
+  return (kind.empty() ? "" : "produces = \"" + kind + "\"\n") + deletes + (file == nullptr ? "" : file);
 }
 
 sluice_status factory_config_schema(std::uint32_t index, const sluice_bytes_writer* out) noexcept {

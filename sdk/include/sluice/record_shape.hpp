@@ -28,6 +28,8 @@ struct RecordShape {
   std::string_view time = {};
   // Types of fields, separated by commas, as in docs/reference/column-types.md. Sinks infer the other fields' types.
   std::string_view columns = {};
+  // For kRows: the source emits a tombstone for each deleted row. Otherwise `sluice check` notes that deletes are not sent.
+  bool deletes = false;
 };
 
 }  // namespace sluice

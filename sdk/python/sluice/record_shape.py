@@ -193,6 +193,14 @@ class Rows(_JsonShape):
 
     kind: ClassVar[str] = "rows"
 
+    def __init__(self, *, key: str | Sequence[str] = (), time: str = "", columns: Mapping[str, str] | None = None, deletes: bool = False) -> None:
+        """`deletes` says that the source emits a tombstone for each deleted row. Otherwise `sluice check` notes that deletes are not sent.
+
+        help(sluice.Objects) describes the other arguments.
+        """
+        super().__init__(key=key, time=time, columns=columns)
+        self.deletes = deletes
+
 
 def _copy(record: Record, key: object, time_us: int, format: Format) -> Record:
     copied = Record(record.payload, key=key, cursor=record.cursor, event_time_us=time_us, topic=record.topic, format=format, children=record.children)

@@ -170,13 +170,15 @@ class Init(unittest.TestCase):
         self.assertIn("Note: influxdb_sink writes a log", self.init("postgres", "influxdb", "--dir", "rows"))
 
     def test_a_source_of_rows_is_said_to_send_no_deletes(self):
-        self.assertIn("Note: postgres_source does not send deletes, so postgres_sink can", self.init("postgres", "postgres", "--dir", "table"))
+        self.assertIn("Note: postgres_source does not send deletes or rows that are written at or before its cursor, so postgres_sink can",
+                      self.init("postgres", "postgres", "--dir", "table"))
         self.assertIn("Note: influxdb_source does not send updates or deletes", self.init("influxdb", "influxdb", "--dir", "points"))
         for source, sink in (("postgres_cdc", "postgres"), ("singer", "postgres"), ("file", "postgres")):
             self.assertNotIn("Note:", self.init(source, sink, "--dir", f"{source}_{sink}"))
 
     def test_a_pair_that_cannot_work_is_refused_with_the_reason(self):
-        self.assertIn("`postgres_cdc_source` produces change events, but `influxdb_sink` accepts only JSON objects",
+        self.assertIn("`postgres_cdc_source` produces change events, but `influxdb_sink` accepts only JSON objects; choose another pair, or add a "
+                      '[[transforms]] step with type = "unwrap_envelope"',
                       self.init("postgres_cdc", "influxdb", code=1))
         self.assertIn("accepts only change events", self.init("file", str(BUILD / "templates/mirror_template/mirror_template.so"), code=1))
         self.assertEqual(list(self.root.iterdir()), [])

@@ -108,6 +108,9 @@ class Loading(unittest.TestCase):
         for kind in "Bytes", "Objects", "Rows", "Changes":
             self.assertEqual(self.declaration(f"records, job_declaration = sluice.{kind}(), '[start]'"), f'produces = "{kind.lower()}"\n[start]')
 
+    def test_declared_deletes_reach_the_job(self):
+        self.assertEqual(self.declaration("records = sluice.Rows(deletes=True)"), 'sends_deletes = true\nproduces = "rows"\n')
+
     def test_another_attribute_of_that_name_declares_nothing(self):
         for value in [], "rows", lambda self: [], property(lambda self: 1 / 0):
             self.assertEqual([(record.key, record.headers) for record in read(value, {"id": 1}).records], [(None, ())])

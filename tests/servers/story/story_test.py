@@ -19,10 +19,11 @@ from tests.support.waiting import wait_for
 
 PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 240))
 # The texts of `check`, by their names in results.tsv.
-REMARKS = {"does not send deletes": "no_deletes", "does not send updates or deletes": "no_edits", "writes a log, not a table": "log_of_rows",
+REMARKS = {"does not send deletes or rows that are written at or before its cursor": "no_deletes_or_late_rows",
+           "does not send deletes": "no_deletes", "does not send updates or deletes": "no_edits", "writes a log, not a table": "log_of_rows",
            "produces change events, but": "refused"}
 # The answers that each remark or condition explains.
-EXPLAINED = {"no_deletes": {"delete"}, "no_edits": EDITS,
+EXPLAINED = {"no_deletes": {"delete"}, "no_deletes_or_late_rows": {"delete"}, "no_edits": EDITS,
              "log_of_rows": set(QUESTIONS), "value.rounded": {"text"}}
 
 

@@ -17,7 +17,7 @@ from ..codes import Code, CodeKind
 from ..connector import Connector, Sink, Source
 from ..paging import PagedSource
 from ..queues import QueueSource
-from ..record_shape import RecordShape, declared_shape
+from ..record_shape import RecordShape, Rows, declared_shape
 from .imports import PluginFinder
 
 ConnectorClass = type[Connector[Any]]
@@ -41,6 +41,8 @@ def _job_declaration(connector: ConnectorClass) -> str:
     text = connector.job_declaration
     if shape := declared_shape(connector):
         text = f'produces = "{shape.kind}"\n{text}'
+    if isinstance(shape, Rows) and shape.deletes:
+        text = f"sends_deletes = true\n{text}"
     if issubclass(connector, QueueSource) and not connector.drains and not re.search(r"^\s*acknowledges\s*=", text, re.MULTILINE):
         return f"acknowledges = true\n{text}"
     return text
