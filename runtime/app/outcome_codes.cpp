@@ -139,6 +139,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"paging.children_missing", kConflict, "The children of many items in a row were not found and were skipped. Check their URL."},
       {"paging.corrupt_state", kGiveUp, "The source's stored state is not a cursor. Import a valid state or use a new connector key."},
       {"paging.cursor_kind", kGiveUp, "The source returned another kind of cursor than it has stored. Import a matching state."},
+      {"paging.lookback", kConflict, "The source cannot remember all items within `cursor_lookback`, so it may miss a late item."},
       {"paging.order", kRetry, "The back end's items are not sorted by their cursors. The source must request the order that it declares."},
       {"paging.skipped", kInvalidInput, "The source skipped an item that cannot become a record. The log lists each such item."},
       {"paging.stuck", kConflict, "The back end repeats a page, so later items may be unreachable. Raise `page_size` or fix the request."},

@@ -14,6 +14,7 @@ from typing import Any
 
 from ._paging.children import Children, Pending
 from ._paging.lookback import Lookback, Tracked
+from ._paging.lookback_memory import Memory
 from ._paging.newest_first import NewestFirst
 from ._paging.oldest_first import OldestFirst
 from ._paging.probe import Probe
@@ -99,13 +100,14 @@ class PagedSource(Source[S]):
         fetch_once = sizer.guard(self.__probe.wrap(self.__fetch), self.newest_first)
         fetch, fetch_children = replay.wrap(fetch_once), replay.wrap(self.__probe.wrap(self.fetch_children))
         lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
+        memory = Memory(self.context, lookback)  # outlives a change of the page size
 
         def start_items(state: Any) -> Level:
             if self.newest_first:
                 items = Level(NewestFirst(self.context, sizer.size, fetch), Feed.from_state(state))
             else:
                 items = Level(OldestFirst(self.context, sizer.size, fetch, lambda: self.unique_cursors), Mark.from_state(state))
-            return Level(Lookback(items.listing, fetch_once, lookback), Tracked.from_state(items.position, state)) if lookback > timedelta(0) else items
+            return Level(Lookback(items.listing, fetch_once, memory), Tracked.from_state(items.position, state, memory.pages)) if lookback > timedelta(0) else items
 
         children = Level(Children(self.context, limit, fetch_children, fetch), Pending.from_state(self.__state))
         return Reader(self.context, lambda: self.poll_interval, Starter(sizer, start_items), children, self.__state, replay, self.__probe)

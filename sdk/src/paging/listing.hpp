@@ -63,6 +63,7 @@ class Listing {
   virtual void finish_page(SourcePosition& position) const = 0;
 };
 
+class LookbackMemory;
 class TokenTrail;
 
 using FetchPage = std::function<Page(const PageRequest&)>;
@@ -75,7 +76,7 @@ using FetchChildren = std::function<Page(const ChildRequest&)>;
 [[nodiscard]] PagePosition to_position(const Bookmark& bookmark);
 // Makes `inner` find items that appear up to `lookback` after its cursor has passed them.
 [[nodiscard]] std::unique_ptr<Listing> with_lookback(std::unique_ptr<Listing> inner, Context& context, const PagingOptions& options,
-                                                     Duration lookback, FetchPage fetch);
+                                                     Duration lookback, LookbackMemory& memory, FetchPage fetch);
 // Reads SourcePosition::children, which must not be empty. `fetch_parents` shows whether the back end answers at all.
 [[nodiscard]] std::unique_ptr<Listing> make_child_listing(Context& context, std::uint32_t page_size, FetchChildren fetch,
                                                           FetchPage fetch_parents);
@@ -89,7 +90,7 @@ void check_cursor_order(const std::vector<Item>& items, const std::optional<Curs
 
 // Decides whether a page was full if no response can show it: back ends cap their pages at round numbers.
 [[nodiscard]] inline bool is_usual_cap(std::size_t size) {
-  return size % 10 == 0 || size % 25 == 0;
+  return size > 5000 ? size % 5000 == 0 : size % 10 == 0 || size % 25 == 0;
 }
 
 // Whether a listing of `size` items gets a token if the page is smaller. A page without a token is then the last one.

@@ -13,6 +13,8 @@
 
 namespace sluice::detail {
 
+inline constexpr std::size_t kStoredWindowMax = 1000;
+
 // Holds the cursor value and the identity of every emitted item above `floor`, sorted. It is stored only if it has entries.
 struct LookbackWindow {
   using Entry = std::pair<std::int64_t, std::uint64_t>;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "listing.hpp"
+#include "lookback_memory.hpp"
 #include "page_sizer.hpp"
 #include "replay.hpp"
 #include "token_trail.hpp"
@@ -40,7 +41,8 @@ class PagedSource::Reader {
         options_(options),
         unreadable_(context_.counter("unreadable_items_total", "Items rejected because they cannot be converted to records")),
         trail_(context_, "empty pages", options.empty_pages.value_or(EmptyPageRule{})),
-        sizer_(options.page_size) {
+        sizer_(options.page_size),
+        memory_(context_, lookback_of(options)) {
     if (options.bookmarks && !options.bookmarks_fit_any_size) sizer_.forbid_shrinking();
     start_listing();
     const auto fetch_children = [this, &source](const ChildRequest& request) {
@@ -194,7 +196,7 @@ class PagedSource::Reader {
                                        : make_listing(context_, options.page_size, replayed_fetch());
     if (lookback_of(options) > Duration(0)) {
       const auto fetch_now = [this](const PageRequest& request) { return fetch_items(request); };
-      items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), fetch_now);
+      items_.listing = detail::with_lookback(std::move(items_.listing), context_, options, lookback_of(options), memory_, fetch_now);
     }
   }
 
@@ -276,6 +278,7 @@ class PagedSource::Reader {
   detail::Replay replay_;
   detail::TokenTrail trail_;  // of the bookmarks
   detail::PageSizer sizer_;
+  detail::LookbackMemory memory_;   // outlives a change of the page size
   std::uint32_t listing_size_ = 0;  // the page size of the items' listing
   std::uint64_t held_until_ns_ = 0;
   std::optional<Outcome> held_failure_;  // reported instead of a request until then

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Items that appear behind the cursor of a PagedSource. It needs sdk/python on PYTHONPATH."""
+import time
 import unittest
 from unittest import mock
 
 import sluice
 
 from tests.integration.python.paging_model import Api
-from tests.integration.python.paging_test import HOUR, values
+from tests.integration.python.paging_test import HOUR, severities, values
 from tests.support.command_line import main
 
 
@@ -41,12 +42,47 @@ class Lookback(unittest.TestCase):
             driver.drain()
             driver.poll()
             self.assertEqual(len(sluice.from_json(driver.state)["lookback"][1]), 1000)
-            with mock.patch("sluice._paging.lookback.time") as clock:
+            with mock.patch("sluice._paging.lookback.time") as clock, mock.patch("sluice._paging.lookback_memory.time", clock):
                 clock.monotonic.return_value = 1e12
                 driver.poll()
                 requests = api.requests
                 self.assertEqual((driver.poll(), api.requests - requests, len(driver.records)), ([], 1, 3000))
             self.assertLess(len(driver.state), 200)
+
+    def test_a_rejected_batch_does_not_hide_a_late_item_below_the_stored_window(self):
+        api = Api("time", "cursor", newest_first=False, size=500, lookback=HOUR)
+        api.begin()
+        api.insert(1500)
+        driver = api.driver()
+        driver.drain()
+        api.commit()
+        with mock.patch("sluice._paging.lookback_memory.time") as clock:
+            clock.monotonic.return_value = time.monotonic() + 600
+            self.assertEqual(values(driver.poll(store=False)), ["1v0"])
+            self.assertEqual(values(driver.drain()), ["1v0"])
+
+    @mock.patch.multiple("sluice._paging.lookback_memory", _REMEMBERED_MAX=1500, _SLACK=100)
+    def test_only_an_overflow_after_the_backlog_warns(self):
+        api = Api("time", "cursor", newest_first=False, size=500, lookback=HOUR)
+        driver = api.driver()
+        for conditions in ({}, {"paging.lookback": "warning"}):
+            api.insert(2600)
+            driver.drain()
+            self.assertEqual((len(driver.records), severities(driver)), (api.last_id, conditions))
+        with mock.patch("sluice._paging.lookback_memory.time") as clock:
+            clock.monotonic.return_value = 1e12
+            self.assertEqual((driver.drain(), severities(driver)), ([], {}))
+
+    def test_a_restart_that_cuts_off_recent_items_warns(self):
+        for age, conditions in ((30, {"paging.lookback": "warning"}), (7200, {})):
+            api = Api("time", "cursor", newest_first=False, size=500, lookback=HOUR)
+            api.clock = int(time.time() - age) * 1000
+            api.insert(2000)
+            driver = api.driver()
+            driver.drain()
+            self.assertEqual(severities(driver), {})
+            driver.restart()
+            self.assertEqual((driver.drain(), severities(driver)), ([], conditions))
 
     def test_a_source_that_is_never_idle_looks_back(self):
         api = Api("time", "cursor", newest_first=False, size=500, lookback=HOUR)

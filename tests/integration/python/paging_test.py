@@ -320,6 +320,22 @@ class UnusualBackEnds(unittest.TestCase):
                 self.assertEqual(codes, ["paging.stuck"] * hides, (times, sign, ignores))
                 driver.restart()
 
+    def test_a_full_page_of_ties_fails_a_one_off_job(self):
+        for is_one_off, severity in ((False, "warning"), (True, "error")):
+            driver = source_of(lambda _: at(*([5, n] for n in range(500))))
+            driver.context.is_one_off = is_one_off
+            driver.drain()
+            self.assertEqual(severities(driver), {"paging.stuck": severity})
+
+    def test_9000_ties_are_no_capped_page(self):
+        class Tied(sluice.PagedSource[sluice.PagingSettings]):
+            def fetch(self, cursor):
+                return at(*([5, n] for n in range(9000) if not cursor or cursor[0] <= 5))
+
+        driver = SourceDriver(Tied, {"page_size": 10_000})
+        driver.drain()
+        self.assertEqual((len(driver.records), severities(driver)), (9000, {}))
+
     def test_an_ignored_before_is_reported_until_a_page_is_larger(self):
         for cap in (20, 100):
             rows = list(range(20, 0, -1))

@@ -6,8 +6,10 @@ A step is a method of Run and its arguments. No step may raise a condition.
 """
 import itertools
 import json
+import time
 import unittest
 from datetime import timedelta
+from unittest import mock
 
 import sluice
 
@@ -57,6 +59,9 @@ class Run:
     def refuse_pages_above(self, size):
         self.api.largest = size
 
+    def wait_minutes(self, minutes):
+        self.test.skipped_seconds += minutes * 60
+
     def poll(self, count):
         for _ in range(count):
             self.driver.poll()
@@ -93,6 +98,11 @@ class Run:
         self.expect_all()
         self.test.assertEqual(len(set(values(self.driver.records))), len(self.driver.records))
 
+    def expect_requests_per_drain(self, most):
+        self.api.requests = 0
+        self.drain()
+        self.test.assertLessEqual(self.api.requests, most)
+
     def expect_idle(self):
         self.api.requests = 0
         self.test.assertEqual((self.driver.poll(), self.api.requests, self.driver.context.finished), ([], 1, True))
@@ -109,7 +119,12 @@ class Run:
 
 
 class Scenarios(unittest.TestCase):
+    skipped_seconds = 0
+
     def test_hold_in_both_sdks(self):
+        clock = mock.Mock(wraps=time, monotonic=lambda: time.monotonic() + self.skipped_seconds)
+        for module in ("lookback", "lookback_memory"):
+            self.enterContext(mock.patch(f"sluice._paging.{module}.time", clock))
         for scenario in json.loads((SOURCE / "tests/unit/sdk/paging_scenarios.json").read_text()):
             for chosen in itertools.product(*scenario["each"].values()):
                 variant = dict(zip(scenario["each"], chosen, strict=True))

@@ -99,7 +99,8 @@ TEST(PagingTies, AreReportedEvenIfNothingLiesBeyondACappedPage) {
       for (int run = 0; run < 2; ++run) {
         reading.drain();
         const Texts codes = reading.errors.empty() ? reading.conditions() : Texts{reading.errors.front()};
-        EXPECT_EQ(codes, Texts(listing.tied > listing.cap ? 1 : 0, "paging.stuck")) << listing.tied << " " << variant;
+        const char* const code = variant == 0 && listing.cap == 13 ? "paging.stuck!" : "paging.stuck";  // only that page is certainly full
+        EXPECT_EQ(codes, Texts(listing.tied > listing.cap ? 1 : 0, code)) << listing.tied << " " << variant;
         reading.restart();
       }
     }
@@ -204,6 +205,50 @@ TEST(PagingLookback, IsBoundedAndAnIdlePollMakesOneRequestAfterIt) {
     EXPECT_THAT(reading.drain(), ElementsAre("3001v0"));
     EXPECT_EQ(reading.log.size(), 3001U);
     EXPECT_LT(reading.state().size(), 200U);
+  }
+}
+
+// Lists the values from `first` to `last`, which may grow, as timestamps.
+Script dense_times(std::int64_t first, const std::int64_t& last, int& requests) {
+  const auto fetch = [first, &last, &requests](const PageRequest& request) {
+    ++requests;
+    Page page;
+    for (std::int64_t time = request.after ? request.after->value() + 1 : first; time <= last && page.items.size() < request.limit; ++time)
+      page.items.push_back({.cursor = Cursor::timestamp(time, time), .payload = std::to_string(time)});
+    return page;
+  };
+  return {.fetch = fetch, .page_size = 5000, .lookback = kLongLookback};
+}
+
+TEST(PagingLookback, WarnsOnlyIfItOverflowsAfterTheBacklog) {
+  constexpr std::int64_t kFirst = 1'100'000'000;
+  std::int64_t last = kFirst + 101'000;
+  int requests = 0;
+  Reading reading(dense_times(kFirst, last, requests));
+  for (int i = 0; i < 2; ++i) reading.drain();
+  EXPECT_LT(requests, 30);  // only the last hour of the backlog is listed again
+  EXPECT_THAT(reading.conditions(), IsEmpty());
+  last += 101'000;
+  reading.drain();
+  EXPECT_THAT(reading.conditions(), ElementsAre("paging.lookback"));
+  reading.advance(kLongLookback);
+  reading.drain();
+  EXPECT_THAT(reading.conditions(), IsEmpty());
+  EXPECT_EQ(std::ssize(reading.log), last - kFirst + 1);
+}
+
+TEST(PagingLookback, WarnsIfARestartCutsOffRecentItems) {
+  for (const std::int64_t age_seconds : {30, 7200}) {
+    int requests = 0;
+    std::int64_t last = 0;
+    const std::int64_t now_ms = Reading(dense_times(1, last, requests)).wall_us() / 1000;
+    last = now_ms - age_seconds * 1000;
+    Reading reading(dense_times(last - 2000, last, requests));
+    reading.drain();
+    EXPECT_THAT(reading.conditions(), IsEmpty());
+    reading.restart();
+    reading.drain();
+    EXPECT_EQ(reading.conditions(), Texts(age_seconds == 30 ? 1 : 0, "paging.lookback"));
   }
 }
 

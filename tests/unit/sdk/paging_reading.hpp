@@ -94,6 +94,7 @@ class Reading {
   }
 
   void advance(Duration by) { source_->host().advance(by); }
+  [[nodiscard]] std::int64_t wall_us() { return source_->host().table().wall_us(source_->host().table().host_data); }
   [[nodiscard]] std::string state() { return (*source_)->stored_state().value_or(""); }
   [[nodiscard]] bool has_finished() { return source_->host().finished() == true; }
 

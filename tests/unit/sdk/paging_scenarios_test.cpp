@@ -54,6 +54,8 @@ class ScenarioRun {
         {"replace_at_request", [&] { replace_at_request(number(1), number(2)); }},
         {"outage", [&] { outage(number(1), number(2)); }},
         {"refuse_pages_above", [&] { api_.largest = number(1); }},
+        {"wait_minutes", [&] { reading_.advance(std::chrono::minutes(number(1))); }},
+        {"expect_requests_per_drain", [&] { expect_requests_per_drain(number(1)); }},
         {"poll", [&] { poll(number(1)); }},
         {"read", [&] { read(number(1), number(2), /*restarts=*/false); }},
         {"read_with_restarts", [&] { read(number(1), number(2), /*restarts=*/true); }},
@@ -126,6 +128,11 @@ class ScenarioRun {
     EXPECT_EQ(reading_.drain(), Texts{});
     EXPECT_THAT(reading_.errors, ::testing::Contains("http.invalid_response"));
     reading_.errors.clear();
+  }
+  void expect_requests_per_drain(int most) {
+    api_.requests = 0;
+    reading_.drain();
+    EXPECT_LE(api_.requests, most);
   }
   void expect_idle() {
     api_.requests = 0;

@@ -53,6 +53,11 @@ class _Instant(str):
         return hash(_parse(str(self)))
 
 
+def seconds_of(value: Any) -> int | None:
+    """Returns the whole seconds since 1970 of a textual time, and None for any other value."""
+    return instant[0] if isinstance(value, str) and (instant := _parse(str(value))) else None
+
+
 def comparable(value: Any) -> Any:
     """Returns a time in the format of ISO 8601, mail or HTTP as a text that compares by its instant, and any other value unchanged."""
     return _Instant(value) if type(value) is str and _parse(value) else value

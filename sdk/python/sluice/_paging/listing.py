@@ -82,7 +82,7 @@ class PageSizes:
 
 def is_usual_cap(size: int) -> bool:
     """Decides whether a page was full if no response can show it: back ends cap their pages at round numbers."""
-    return size % 10 == 0 or size % 25 == 0
+    return size % 5000 == 0 if size > 5000 else size % 10 == 0 or size % 25 == 0
 
 
 def is_throttled(error: SluiceError) -> bool:
