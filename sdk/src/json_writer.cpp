@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <sluice/delivery/documents.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/record.hpp>
 #include <sluice/record_json.hpp>
@@ -93,8 +94,8 @@ JsonWriter& JsonWriter::payload(const Record& record) {
   if (record.is_tombstone()) throw RecordError("record.tombstone", "the record has no payload");
   const std::string_view bytes = record.payload_or_empty();
   if (record.format() != Format::kJson && !holds_json_container(bytes)) return string(bytes);
-  JsonDocument document;
-  return value(document.parse(bytes));
+  TypedRowParser rows;
+  return value(rows.parse(record));
 }
 
 JsonWriter& JsonWriter::raw_members(std::string_view object) {

@@ -20,11 +20,11 @@ constexpr std::int64_t kStorySecond = 1'000'000;
 struct StoryStep {
   const char* name;
   StoryItem item;
-  const char* advice = "";  // for a source that does not emit the item
+  const char* advice = "";  // for a source that does not emit the item, or for the sink in a step that only sinks get
   std::optional<StoryPart> part = {};
 };
 
-std::vector<StoryStep> story_steps(const StoryOmissions& omitted) {
+std::vector<StoryStep> story_steps(const StoryOmissions& omitted, bool is_for_sink) {
   for (const auto& [part, reason] : omitted) {
     if (reason.empty()) throw std::logic_error("a part of the story is left out without a reason");
   }
@@ -42,6 +42,12 @@ std::vector<StoryStep> story_steps(const StoryOmissions& omitted) {
       {"an update", {2, "50667", "10", at(40), "gift"}, by_time, StoryPart::kUpdate},
       {"a removed field", {4, "20095", "10", at(50)}, by_time, StoryPart::kRemovedField},
       {"a delete", {3}, "Emit an Item with its key and `tombstone`.", StoryPart::kDelete}};
+  if (is_for_sink) {
+    steps.push_back({"a row from a database, which sends its decimals as text",
+                     {11, "04109", "24.50", at(60), "database"},
+                     "Read the payload with JsonWriter::payload or TypedRowParser, and the key with key_id.",
+                     StoryPart::kDatabaseRow});
+  }
   std::erase_if(steps, [&](const StoryStep& step) { return step.part && omitted.contains(*step.part); });
   return steps;
 }
@@ -127,6 +133,7 @@ class StoryReader {
     if (record.payload) {
       JsonDocument document;
       rows_.push_back({record.key, back_end_.item_of(document.parse(*record.payload))});
+      rows_.back().item.has_text_price = false;  // a source may send a decimal as text
       rows_.back().item.updated = record.origin_timestamp_us;
       if (record.origin_timestamp_us == 0 && !omitted_.contains(StoryPart::kEventTime)) return "Declare `time` in Descriptor::records.";
     }
@@ -140,7 +147,21 @@ class StoryReader {
   std::vector<Row> rows_;
 };
 
+// The row as postgres_source sends it.
+TestRecord database_story_record(StoryItem item) {
+  item.has_text_price = true;
+  std::string key;
+  JsonWriter(key).begin_object().key("id").number(item.id).end_object();
+  TestRecord record{.key = key, .format = Format::kJson, .origin_timestamp_us = item.updated};
+  record.payload = item.json();
+  // integer PRIMARY KEY, text, numeric(10,2), bigint and text
+  record.headers.emplace_back(cdc::kColumnsHeader,
+                              R"({"id":[23,-1,1],"zip":[25,-1,0],"price":[1700,655366,0],"updated":[20,-1,0],"note":[25,-1,0]})");
+  return record;
+}
+
 TestRecord story_record(const StoryStep& step) {
+  if (step.part == StoryPart::kDatabaseRow) return database_story_record(step.item);
   TestRecord record{.key = std::to_string(step.item.id), .format = Format::kJson, .origin_timestamp_us = step.item.updated};
   if (step.part != StoryPart::kDelete) record.payload = step.item.json();
   record.headers.emplace_back(cdc::kTableSchemaHeader, R"(key("id") struct<"id": auto>)");
@@ -153,7 +174,8 @@ TestRecord story_record(const StoryStep& step) {
 std::string StoryItem::json() const {
   std::string text;
   JsonWriter json(text);
-  json.begin_object().key("id").number(id).key("zip").string(zip).key("price").raw(price.empty() ? "null" : price);
+  json.begin_object().key("id").number(id).key("zip").string(zip).key("price");
+  has_text_price ? json.string(price) : json.raw(price.empty() ? "null" : price);
   json.key("updated").number(updated);
   if (note) json.key("note").string(*note);
   json.end_object();
@@ -164,7 +186,8 @@ StoryItem StoryItem::of(JsonValue object) {
   StoryItem item{.id = object["id"].as_int64().value_or(0),
                  .zip = std::string(object["zip"].text()),
                  .price = std::string(object["price"].text()),
-                 .updated = object["updated"].as_int64().value_or(0)};
+                 .updated = object["updated"].as_int64().value_or(0),
+                 .has_text_price = object["price"].kind() == JsonKind::kString};
   if (object["note"].kind() == JsonKind::kString) item.note = object["note"].text();
   return item;
 }
@@ -175,9 +198,15 @@ void SourceStory::remove(std::int64_t /*id*/) {
 
 Findings play_story(SourceSubject& subject, SourceStory& back_end, const StoryOmissions& omitted) {
   const Findings result = judged([&](Findings& findings) {
+    if (subject.source_descriptor().records.deletes && omitted.contains(StoryPart::kDelete)) {
+      findings.emplace_back(
+          "The source declares `deletes` in Descriptor::records, but the story leaves out StoryPart::kDelete. Play the "
+          "delete, or remove the declaration.");
+      return;
+    }
     StoryReader reader(subject, back_end, omitted);
     StoryTable expected;
-    for (const StoryStep& step : story_steps(omitted)) {
+    for (const StoryStep& step : story_steps(omitted, /*is_for_sink=*/false)) {
       step.part == StoryPart::kDelete ? back_end.remove(step.item.id) : back_end.put(step.item);
       apply_step(step, /*replaces=*/true, omitted, expected);
       const std::string advice = reader.restart_and_read().value_or(step.advice);
@@ -198,16 +227,21 @@ Findings play_story(SinkSubject& subject, SinkStory& back_end, const StoryOmissi
     require_success(sink.open(subject.config()), "open");
     require_success(sink.assign({partition}).failure, "assign");
     StoryTable expected;
-    for (const StoryStep& step : story_steps(omitted)) {
+    for (const StoryStep& step : story_steps(omitted, /*is_for_sink=*/true)) {
       if (step.part == StoryPart::kDelete && !back_end.replaces_rows()) continue;
       const WriteReport report = sink.write(partition, {story_record(step)});
       require_success(report.failed.empty() ? report.failure : report.failed.front().outcome, step.name);
       require_success(sink.flush(), "flush");
       apply_step(step, back_end.replaces_rows(), omitted, expected);
       StoryTable found;
-      for (const StoryItem& item : back_end.stored_items()) found[item.id].push_back(story_text(item, omitted));
+      const bool is_from_database = step.part == StoryPart::kDatabaseRow;
+      for (StoryItem& item : back_end.stored_items()) {
+        item.has_text_price = item.has_text_price && is_from_database;
+        found[item.id].push_back(story_text(item, omitted));
+      }
       if (const std::string difference = story_difference(expected, found); !difference.empty()) {
-        findings.push_back("After " + std::string(step.name) + ", " + difference + '.');
+        findings.push_back("After " + std::string(step.name) + ", " + difference + '.' +
+                           (is_from_database ? std::string(" ") + step.advice : ""));
         return;
       }
     }

@@ -47,7 +47,7 @@ class JsonWriter {
   // Copies a parsed value, with the exact digits of its numbers. A missing value becomes null.
   JsonWriter& value(JsonValue value);
   // Writes a payload of format json, or text that holds a JSON object or array, as JSON. Other text becomes a string.
-  // A tombstone throws RecordError.
+  // A described row gets its types, as from TypedRowParser. A tombstone throws RecordError.
   JsonWriter& payload(const Record& record);
   // Copies text that the caller knows to be one JSON value, without checking it.
   JsonWriter& raw(std::string_view json) {

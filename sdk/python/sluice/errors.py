@@ -111,7 +111,7 @@ def classify(error: BaseException, call: str) -> SluiceError:
         if _is_library_error(error):
             return back_end_error(LIBRARY_ERROR, error)
         is_decimal = call in ("write", "flush") and isinstance(error, TypeError) and "Decimal" in str(error)
-        hint = "record.plain_json() returns floats instead of Decimals" if is_decimal else "`sluice connector logs` shows the whole traceback"
+        hint = "record.plain_row() and record.plain_json() return floats instead of Decimals" if is_decimal else "`sluice connector logs` shows the whole traceback"
         return FatalError("plugin.exception", f"uncaught exception in {call}: {describe(error)}", hint=hint)
     if refusal := http_errors.response_error(error):
         return refusal

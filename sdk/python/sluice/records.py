@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ._lenient_json import lenient_json
+from ._row_values import id_of_key, typed_row
 from .errors import RecordError
 from .exact_json import from_json, from_plain_json, to_json
 
@@ -173,8 +174,33 @@ class SinkRecord:
         except UnicodeDecodeError as error:
             raise RecordError("record.not_utf8", f"the payload is not UTF-8: {error}") from None
 
+    def key_id(self) -> str:
+        """Returns the key as an id that is the same from every source, and for a row's tombstone. It equals that of the C++ SDK.
+
+        The keys `2` and `{"id":2}` both give `2`. Several fields give a JSON array of their texts, sorted by the fields' names. Any other
+        key is its own id. Raises RecordError if the key is missing or not UTF-8.
+        """
+        if self.key is None:
+            raise RecordError("record.invalid_payload", "the record has no key", hint="give the source's rows a key")
+        try:
+            return id_of_key(self.key.decode())
+        except UnicodeDecodeError as error:
+            raise RecordError("record.invalid_payload", f"the key is not UTF-8: {error}") from None
+
+    def row(self) -> Any:
+        """Returns the payload like `json`, but with the types that the source has described for its columns.
+
+        A database sends decimals, arrays and JSON as text. Here they are exact numbers, lists and parsed JSON, also in the `before` and
+        `after` of a change event. NaN and Infinity stay text.
+        """
+        return self._parse(lambda text: typed_row(from_json(text), dict(reversed(self.headers))))
+
+    def plain_row(self) -> Any:
+        """The same with floats instead of Decimals, for a library that calls `json.dumps`. A float keeps about 15 digits."""
+        return self._parse(lambda _: from_plain_json(to_json(self.row()).decode()))
+
     def json(self) -> Any:
-        """Returns the payload as `from_json` parses it. Raises RecordError if it is not JSON."""
+        """Returns the payload as `from_json` parses it, so a database's decimals are text: see `row`. Raises RecordError if it is not JSON."""
         return self._parse(from_json)
 
     def plain_json(self) -> Any:

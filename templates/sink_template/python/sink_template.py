@@ -33,5 +33,6 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
 
     def push(self, batch: sluice.Batch, records: Sequence[sluice.SinkRecord]) -> None:
         # TODO(connector-author): send the records to your API. Return only when it has stored them all.
-        # json() keeps 19.90 exact, as a Decimal. If a client library writes the JSON, give it record.plain_json(), which has floats.
-        self.api.post("/events", [{"id": batch.dedup_uuid(record), "data": record.json()} for record in records])
+        # row() keeps 19.90 exact, as a Decimal. If a client library writes the JSON, give it record.plain_row(), which has floats.
+        # To replace and delete rows instead, use record.key_id() as the id. The manual's reference/python.md has a recipe.
+        self.api.post("/events", [{"id": batch.dedup_uuid(record), "data": record.row()} for record in records])

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/delivery/chunked_sink.hpp>
+#include <sluice/delivery/documents.hpp>
 #include <sluice/http/api.hpp>
 #include <sluice/json_writer.hpp>
 #include <sluice/plugin.hpp>
@@ -27,7 +28,7 @@ class SinkTemplate final : public sluice::ChunkedSink {
     sluice::JsonWriter json(events);
     json.begin_array();
     for (const sluice::Record& record : records) {
-      // The id is the same in every attempt, so the API can ignore a repeat.
+      // The id is the same in every attempt, so the API can ignore a repeat. To replace rows, use sluice::key_id(record).
       json.begin_object().key("id").string(sluice::dedup_uuid(batch, record)).key("data").payload(record).end_object();
     }
     json.end_array();

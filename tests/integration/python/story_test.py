@@ -1,13 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Breaks the Python templates in the ways that the story must find. It needs httpx, and sdk/python on PYTHONPATH."""
+import contextlib
+import re
+import sqlite3
 import sys
+import tempfile
 import types
 import unittest
 from unittest import mock
 
 import sluice
 from sluice.mock_api import TOKEN, MockApi
-from sluice.testing import SinkStory, SourceStory
+from sluice.testing import SinkConformance, SinkStory, SourceStory
 
 from tests.support.command_line import SOURCE, main
 
@@ -71,6 +75,9 @@ class Sources(unittest.TestCase):
         play_source(("Record(item,", 'Record(None if "gone" in item else item, key=item["id"],'), cannot_play={},
                     delete=lambda self, item_id: self.api.update(item_id, gone=True), read_back=lambda self: [each for each in self.api.items if "gone" not in each])
 
+    def test_a_declared_delete_must_be_played(self):
+        self.expect("declares deletes=True, but cannot_play", ('time="updated"', 'time="updated", deletes=True'))
+
     def test_a_wrong_test(self):
         self.expect("needs a reason", cannot_play={"delete": " "})
         self.expect("cannot_play has 'insert'", cannot_play={"insert": "no"})
@@ -78,14 +85,14 @@ class Sources(unittest.TestCase):
         self.expect("correct put", put=lambda *_: None)
 
 
-def play_sink(store, **members):
+def play_sink(store, read=sluice.SinkRecord.row, **members):
     """`store` gets the table, the key and the row."""
     table = {}
 
     class Table(sluice.ChunkedSink):
         def push(self, batch, records):
             for record in records:
-                store(table, record.key, record.payload and record.json())
+                store(table, record.key_id(), record.payload and read(record))
 
     members |= {"connector": Table, "config": lambda _: {}, "read_back": lambda _: filter(None, table.values())}
     type("Story", (SinkStory,), members)().test_the_destination_gives_the_answers_of_the_source()
@@ -108,6 +115,40 @@ class Sinks(unittest.TestCase):
         for scene, store in faults.items():
             with self.assertRaisesRegex(AssertionError, f"(?s)^After {scene}.*To fix it"):
                 play_sink(store)
+
+    def test_a_price_that_is_stored_as_text(self):
+        with self.assertRaisesRegex(AssertionError, r"(?s)^After a row from a database.*the text '24.50'.*record.row\(\)"):
+            play_sink(dict.__setitem__, sluice.SinkRecord.json)
+
+    def test_the_template_passes(self):
+        with MockApi() as api:
+            members = {"connector": template("sink"), "cannot_play": EDITS, "config": lambda _: {"url": api.url, "token": TOKEN},
+                       "read_back": lambda _: api.events.values()}
+            type("Story", (SinkStory,), members)().test_the_destination_gives_the_answers_of_the_source()
+
+
+class Recipe(unittest.TestCase):
+    """The manual's sink that upserts and deletes rows."""
+
+    def setUp(self):
+        self.enterContext(contextlib.chdir(self.enterContext(tempfile.TemporaryDirectory())))
+        names = {"sluice": sluice, "sqlite3": sqlite3}
+        exec(re.search(r"(?s)### Upsert and delete rows.*?```python\n(.*?)```", (SOURCE / "docs/reference/python.md").read_text())[1], names)
+        self.members = {"connector": names["Documents"], "config": lambda _: {}}
+
+    def documents(self):
+        with contextlib.closing(sqlite3.connect("documents.db")) as db:
+            return [sluice.from_json(doc) for doc, in db.execute("select doc from docs order by id")]
+
+    def test_it_plays_the_whole_story(self):
+        type("Story", (SinkStory,), self.members | {"read_back": self.documents})().test_the_destination_gives_the_answers_of_the_source()
+
+    def test_a_listing_by_key_is_told_to_sort(self):
+        def deliver(arrange):
+            type("Cases", (SinkConformance,), self.members | {"stored": lambda _: arrange(doc["n"] for doc in self.documents())})().test_delivers_every_record()
+
+        self.assertRaisesRegex(AssertionError, r"return sorted\(...\) from stored", deliver, list)
+        deliver(sorted)
 
 
 if __name__ == "__main__":

@@ -76,6 +76,53 @@ class Sources(unittest.TestCase):
         self.assertRaisesRegex(sluice.FatalError, "cursor cannot be stored: NaN", source_of(lambda *_: [sluice.Record("a", cursor=math.nan)]).poll)
 
 
+DATABASE_COLUMNS = ("postgres.columns", b'{"n":[1700,-1,0],"t":[25,-1,0],"a":[1231,-1,0],"j":[3802,-1,0],"s":[1009,-1,0]}')
+
+
+def written_row(payload, *headers):
+    return sluice.to_json(sluice.SinkRecord(0, None, payload.encode(), headers).row()).decode()
+
+
+def id_of_tombstone(key):
+    return sluice.SinkRecord(0, key.encode(), None).key_id()
+
+
+class Rows(unittest.TestCase):
+    """tests/unit/sdk/typed_rows_test.cpp has the same cases."""
+
+    def test_a_databases_text_gets_its_types(self):
+        self.assertEqual(written_row(r'{"n":"12345678901234567890.10","t":"19.99","a":"{{1.50,NULL},{NaN,2}}","j":"{\"x\": 1.0}"}', DATABASE_COLUMNS),
+                         '{"n":12345678901234567890.10,"t":"19.99","a":[[1.50,null],["NaN",2]],"j":{"x":1.0}}')
+        self.assertEqual(json.loads(written_row(json.dumps({"s": r'{1,"NULL","a,\"}",""}', "a": "{}"}), DATABASE_COLUMNS)), {"s": ["1", "NULL", 'a,"}', ""], "a": []})
+        for same in '{"n":"NaN"}', '{"n":"-Infinity"}', '{"n":null,"other":"1"}', '{"a":"[0:0]={1}"}', '{"a":"{1"}', '{"a":"{1}}"}', "[1]":
+            self.assertEqual(written_row(same, DATABASE_COLUMNS), same)
+        self.assertRaises(sluice.RecordError, written_row, '{"j":"{"}', DATABASE_COLUMNS)
+
+    def test_only_described_columns_are_converted(self):
+        self.assertEqual(written_row('{"n":"1.50"}'), '{"n":"1.50"}')
+        self.assertEqual(written_row('{"n":"1.50","j":"1"}', ("sluice.schema", b"struct<n:decimal(10,2),j:json>")), '{"n":1.50,"j":"1"}')
+
+    def test_the_rows_of_a_change_event_are_converted(self):
+        self.assertEqual(written_row('{"before":null,"after":{"n":"1.50"},"op":"c","source":{"n":"1"}}', DATABASE_COLUMNS, ("sluice.table", b"{}")),
+                         '{"before":null,"after":{"n":1.50},"op":"c","source":{"n":"1"}}')
+
+    def test_json_keeps_the_text_and_plain_row_has_floats(self):
+        record = sluice.SinkRecord(0, None, b'{"n":"19.90"}', [DATABASE_COLUMNS])
+        self.assertEqual((record.json(), json.dumps(record.plain_row())), ({"n": "19.90"}, '{"n": 19.9}'))
+
+    def test_the_id_is_the_same_from_every_source(self):
+        for key in "2", '{"id":2}', '{"id": "2"}', '{"schema":{},"payload":{"id":2}}':
+            self.assertEqual(id_of_tombstone(key), "2")
+        for key in r'{"b":"é\"","a":1.50,"c":true}', r'{"a":"1.50","b":"é\"","c":true}':
+            self.assertEqual(id_of_tombstone(key), r'["1.50","é\"","true"]')
+        for key in "", "{}", "{a", '{"id":null}', '{"id":{"a":1}}':
+            self.assertEqual(id_of_tombstone(key), key)
+
+    def test_a_missing_or_binary_key_has_no_id(self):
+        for key in None, b"\xff":
+            self.assertRaises(sluice.RecordError, sluice.SinkRecord(0, key, None).key_id)
+
+
 class Sinks(unittest.TestCase):
     def test_plain_values_suit_the_standard_encoder(self):
         record = sluice.SinkRecord(0, None, b'\xef\xbb\xbf{"a": [19.90, 1e2, 18446744073709551617]}\r\n')

@@ -9,6 +9,7 @@ import unittest
 from datetime import UTC, datetime
 from pathlib import Path
 
+from sluice import to_json
 from sluice.mock_api import FAULTS, TOKEN, MockApi, Response
 
 from tests.integration.scaffold import scaffold_test
@@ -201,6 +202,16 @@ class Sinks(WithApis):
             self.expect_every_event(key)
             (letter,) = self.dead_letters(key)
             self.assertIn("phone is too long", json.dumps(letter), key)
+
+    def test_the_templates_send_a_databases_decimal_as_a_number(self):
+        self.deploy(["rows"])
+        row = {"payload": '{"price": "12345678901234567890.10", "rate": "NaN", "zip": "10115"}',
+               "headers": [{"name": "postgres.columns", "value": '{"price":[1700,-1,0],"rate":[1700,-1,0],"zip":[25,-1,0]}'}]}
+        for key in "cpp_rows", "python_rows":
+            wait_for(lambda key=key: self.daemon.serving([key]), key)
+            self.daemon.command("produce", f"s/{key}", stdin=json.dumps(row) + "\n")
+            wait_for(lambda key=key: self.daemon.delivered(key) == 1, f"the row of {key}")
+            self.assertEqual(to_json(list(self.apis[key].events.values())), b'[{"price":12345678901234567890.10,"rate":"NaN","zip":"10115"}]', key)
 
     def test_a_long_retry_after_is_followed(self):
         self.deploy(["running"])

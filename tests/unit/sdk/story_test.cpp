@@ -9,6 +9,7 @@
 #include <map>
 
 #include <sluice/delivery/chunked_sink.hpp>
+#include <sluice/delivery/documents.hpp>
 #include <sluice/paging/source.hpp>
 
 namespace sluice::testing {
@@ -17,7 +18,19 @@ namespace {
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
-enum class Slip : std::uint8_t { kNone, kNoKey, kNoTime, kSkipsTies, kNoLookback, kCursorOfIds, kMergesRows, kNumericZip, kRoundsPrice };
+enum class Slip : std::uint8_t {
+  kNone,
+  kNoKey,
+  kNoTime,
+  kSkipsTies,
+  kNoLookback,
+  kCursorOfIds,
+  kClaimsDeletes,
+  kMergesRows,
+  kNumericZip,
+  kRoundsPrice,
+  kTextPrice
+};
 
 struct StoryConfig {
   static void bind(Binding<StoryConfig>& /*b*/) {}
@@ -32,7 +45,8 @@ struct ShopSource final : PagedSource {
                                           .summary = "Reads shop_orders",
                                           .records = {.kind = kSlip == Slip::kNoKey ? RecordKind::kObjects : RecordKind::kRows,
                                                       .key = "id",
-                                                      .time = kSlip == Slip::kNoTime ? "" : "updated"}};
+                                                      .time = kSlip == Slip::kNoTime ? "" : "updated",
+                                                      .deletes = kSlip == Slip::kClaimsDeletes}};
 
   ShopSource(Config /*config*/, Context& context)
       : PagedSource(context, {.cursor_lookback = std::chrono::minutes(kSlip == Slip::kNoLookback || kSlip == Slip::kSkipsTies ? 0 : 1)}) {}
@@ -70,13 +84,14 @@ struct ShopSink final : ChunkedSink {
 
   void push(const Batch& /*batch*/, std::span<const Record> records) override {
     for (const Record& record : records) {
-      const std::int64_t id = std::stoll(std::string(record.key_or_empty()));
+      const std::int64_t id = std::stoll(key_id(record));
       if (record.is_tombstone()) {
         shop_orders.erase(id);
         continue;
       }
       JsonDocument document;
-      StoryItem item = StoryItem::of(document.parse(record.payload_or_empty()));
+      TypedRowParser rows;
+      StoryItem item = StoryItem::of(kSlip == Slip::kTextPrice ? document.parse(record.payload_or_empty()) : rows.parse(record));
       if (kSlip == Slip::kMergesRows && !item.note) item.note = shop_orders[id].note;
       if (kSlip == Slip::kNumericZip) item.zip = std::to_string(std::stoi(item.zip));
       item.price = kSlip == Slip::kRoundsPrice ? std::to_string(std::stoi(item.price)) : std::to_string(std::stod(item.price));
@@ -111,6 +126,7 @@ TEST(StoryKit, NamesEachMistakeOfASource) {
   EXPECT_THAT(play_source<Slip::kSkipsTies>(), ElementsAre(HasSubstr("time >= cursor")));
   EXPECT_THAT(play_source<Slip::kNoLookback>(), ElementsAre(HasSubstr("cursor_lookback")));
   EXPECT_THAT(play_source<Slip::kCursorOfIds>(), ElementsAre(HasSubstr("the time of the last change")));
+  EXPECT_THAT(play_source<Slip::kClaimsDeletes>(), ElementsAre(HasSubstr("declares `deletes`")));
   EXPECT_THAT(play_source<Slip::kNone>({}), ElementsAre(HasSubstr("After a delete")));
   EXPECT_THAT(play_source<Slip::kNone>({{StoryPart::kDelete, ""}}), ElementsAre(HasSubstr("without a reason")));
 }
@@ -119,6 +135,7 @@ TEST(StoryKit, NamesEachMistakeOfASink) {
   EXPECT_THAT(play_sink<Slip::kMergesRows>(), ElementsAre(HasSubstr("After a removed field")));
   EXPECT_THAT(play_sink<Slip::kNumericZip>(), ElementsAre(HasSubstr(R"("zip":"1067")")));
   EXPECT_THAT(play_sink<Slip::kRoundsPrice>(), ElementsAre(HasSubstr(R"("price":19,)")));
+  EXPECT_THAT(play_sink<Slip::kTextPrice>(), ElementsAre(::testing::AllOf(HasSubstr(R"("price":"24.5")"), HasSubstr("TypedRowParser"))));
 }
 
 }  // namespace

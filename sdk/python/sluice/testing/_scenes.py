@@ -16,6 +16,7 @@ class Change(NamedTuple):
     id: int
     item: dict[str, Any] | None  # None deletes it
     seconds: int  # after the start of the story
+    is_from_database: bool = False
 
     def time(self, start: datetime) -> datetime:
         return start + timedelta(seconds=self.seconds)
@@ -67,6 +68,10 @@ SCENES = {
     "delete": Scene("a delete", [Change(3, None, 70)],
                     "emit sluice.Record(None, key=...) for a deleted item",
                     "delete the row that has the record's key when the payload is None"),
+}
+SINK_SCENES = SCENES | {
+    "database_row": Scene("a row from a database, which sends its decimals as text", [_put(11, 80, "04109", Decimal("24.50"))._replace(is_from_database=True)],
+                          "", "read the payload with record.row() instead of record.json(), and the key with record.key_id()"),
 }
 
 

@@ -121,7 +121,7 @@ class SinkConformance(_Conformance):
         return Record({"n": number, "text": "naïve 'quoted' \"text\"\n☃"}, key=number)
 
     def stored(self) -> list[int]:
-        """Returns the numbers of the records that the back end has durably, in its order."""
+        """Returns the numbers of the records that the back end has durably, in their order of arrival. A keyed store sorts them."""
         raise NotImplementedError("override stored()")
 
     def _driver(self) -> SinkDriver:
@@ -136,7 +136,10 @@ class SinkConformance(_Conformance):
             driver.flush()
             stored = self.stored()
         assert not driver.dead_letters, f"a valid record was rejected: {driver.dead_letters[0][1]}"
-        assert (stored if self.connector.ordered else sorted(stored)) == list(range(250)), f"250 records were stored as {stored}"
+        assert sorted(stored) == list(range(250)), f"250 records were stored as {stored}"
+        assert not self.connector.ordered or stored == sorted(stored), (
+            "All 250 records were stored, but stored() lists them in another order. If the back end lists its items by key, return sorted(...) "
+            f"from stored(). If it keeps the order of arrival, write the records in order. The order was {stored}")
 
     def test_committed_records_are_in_the_back_end(self) -> None:
         with self._driver() as driver:

@@ -2,25 +2,27 @@
 """Plays a story of changes against a connector, and checks that the result has the same meaning as the original.
 
 Derive a class whose name starts with `Test`, and give it an empty back end. An item has an `id`, a `zip` code as text, a `price` and perhaps a
-`note`. The scenes are old_time, insert, decimal, leading_zero, tie, update, removed_field, late and delete. Four kinds of question follow each
-scene: the count by key, a sum, a time range and an exact look-up.
+`note`. The scenes are old_time, insert, decimal, leading_zero, tie, update, removed_field, late and delete, and for a sink database_row. Four kinds
+of question follow each scene: the count by key, a sum, a time range and an exact look-up.
 """
 import contextlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from datetime import datetime
+from datetime import UTC, datetime
 from typing import Any, ClassVar
 
 from ..connector import Sink, Source
 from ..errors import SluiceError
-from ..exact_json import from_json
-from ..headers import WHOLE_ROW_HEADER
+from ..exact_json import from_json, to_json
+from ..headers import COLUMNS_HEADER, WHOLE_ROW_HEADER
 from ..paging import PagedSource
-from ..record_shape import Changes, RecordShape, Rows, declared_shape
+from ..record_shape import Changes, RecordShape, Rows, declared_shape, time_to_us
 from ..records import Record
-from ._scenes import SCENES, TIME, Change, answers, start_time
+from ._scenes import SCENES, SINK_SCENES, TIME, Change, Scene, answers, start_time
 from .drivers import SinkDriver, SourceDriver
 
 _DECLARATION = 'records = sluice.Rows(key="id", time="updated")'
+# integer PRIMARY KEY, text, numeric(10,2), text and timestamptz
+_DATABASE_COLUMNS = {"id": [23, -1, 1], "zip": [25, -1, 0], "price": [1700, 655366, 0], "note": [25, -1, 0], TIME: [1184, -1, 0]}
 _ANY_POLL_INTERVAL = 7 * 86400  # the driver does not really wait for a PagedSource
 
 
@@ -50,6 +52,7 @@ def _fold(records: Sequence[Record], shape: RecordShape, time_field: str) -> lis
 class _Story:
     cannot_play: ClassVar[Mapping[str, str]] = {}  # the scenes that the connector or its back end cannot play, each with the reason
     field_names: ClassVar[Mapping[str, str]] = {}  # the back end's names for the story's fields, as in {"id": "order_id"}
+    _script: ClassVar[Mapping[str, Scene]] = SCENES
 
     def config(self) -> dict[str, Any]:
         """Returns the connector's settings for the test's back end."""
@@ -61,11 +64,11 @@ class _Story:
 
     def _scenes(self) -> list[str]:
         for name, reason in self.cannot_play.items():
-            if name not in SCENES or name == "insert":
-                raise AssertionError(f"cannot_play has {name!r}; it can have {', '.join(each for each in SCENES if each != 'insert')}")
+            if name not in self._script or name == "insert":
+                raise AssertionError(f"cannot_play has {name!r}; it can have {', '.join(each for each in self._script if each != 'insert')}")
             if not isinstance(reason, str) or not reason.strip():
                 raise AssertionError(f"cannot_play needs a reason for {name!r}")
-        return [name for name in SCENES if name not in self.cannot_play]
+        return [name for name in self._script if name not in self.cannot_play]
 
     def _renamed(self, item: Mapping[str, Any]) -> dict[str, Any]:
         return {self.field_names.get(name, name): value for name, value in item.items()}
@@ -77,14 +80,13 @@ class _Story:
     def _answers(self, items: Iterable[Mapping[str, Any]], start: datetime | None) -> dict[str, Any]:
         return answers(items, self.field_names, None if "old_time" in self.cannot_play else start)
 
-    @staticmethod
     @contextlib.contextmanager
-    def _explaining(name: str, remedy: str) -> Iterator[None]:
+    def _explaining(self, name: str, remedy: str) -> Iterator[None]:
         try:
             yield
         except (AssertionError, SluiceError) as error:
             otherwise = "" if name == "insert" else f'\nIf that is impossible, add "{name}" and the reason to cannot_play.'
-            raise AssertionError(f"After {SCENES[name].what}: {error}.\nTo fix it, {remedy}.{otherwise}") from error
+            raise AssertionError(f"After {self._script[name].what}: {error}.\nTo fix it, {remedy}.{otherwise}") from error
 
 
 class SourceStory(_Story):
@@ -106,6 +108,8 @@ class SourceStory(_Story):
         shape, start, played = declared_shape(self.connector), start_time(), []
         if shape is None:
             raise AssertionError(f"The source does not say what its records are. Declare them in its class, as in {_DECLARATION}.")
+        if isinstance(shape, Rows) and shape.deletes and "delete" in self.cannot_play:
+            raise AssertionError('The source declares deletes=True, but cannot_play has "delete". Play the delete, or remove the declaration.')
         with SourceDriver(self.connector, self.config()) as driver:
             for name in self._scenes():
                 for change in SCENES[name].changes:
@@ -136,22 +140,34 @@ class SourceStory(_Story):
 class SinkStory(_Story):
     """Set `connector`, and implement `config` and `read_back`. The sink gets rows with the key `id` and the time `sold_at`, and a tombstone.
 
-    `read_back` may give a time as a datetime, as RFC 3339 text or as a number since 1970.
+    `read_back` may give a time as a datetime, as RFC 3339 text or as a number since 1970. It must give a price as a number.
     """
 
     connector: ClassVar[type[Sink[Any]]]
+    _script = SINK_SCENES
 
     def test_the_destination_gives_the_answers_of_the_source(self) -> None:
         shape = Rows(key=[self.field_names.get("id", "id")], time=self.field_names.get(TIME, TIME))
         start, played = start_time(), []
         with SinkDriver(self.connector, self.config()) as driver:
             for name in self._scenes():
-                with self._explaining(name, SCENES[name].sink_remedy):
-                    for change in SCENES[name].changes:
+                with self._explaining(name, SINK_SCENES[name].sink_remedy):
+                    for change in SINK_SCENES[name].changes:
                         played.append(change)
                         row = change.item and self._renamed(change.item | {TIME: change.time(start)})
-                        driver.write([shape.complete(Record(row, key=change.id))])
+                        driver.write([self._database_record(change, start) if change.is_from_database else shape.complete(Record(row, key=change.id))])
                         driver.flush()
                     if driver.dead_letters:
                         raise AssertionError(f"a record became a dead letter: {driver.dead_letters[0][1]}")
-                    _compare(self._answers(self.read_back(), start), "in the destination", self._answers(self._told(played, start), start), "at the source")
+                    stored = list(self.read_back())
+                    _compare(self._answers(stored, start), "in the destination", self._answers(self._told(played, start), start), "at the source")
+                    for price in (item.get(self.field_names.get("price", "price")) for item in stored):
+                        if isinstance(price, str) and name == "database_row":
+                            raise AssertionError(f"the destination has the text {price!r} as a price, which it cannot add up or compare")
+
+    def _database_record(self, change: Change, start: datetime) -> Record:
+        """Returns the row as postgres_source sends it."""
+        assert change.item
+        row = change.item | {"price": str(change.item["price"]), TIME: change.time(start).astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")}
+        return Record(self._renamed(row | {"note": None}), key=self._renamed({"id": change.id}), event_time_us=time_to_us(row[TIME]) or 0,
+                      headers=[(COLUMNS_HEADER, to_json(self._renamed(_DATABASE_COLUMNS)))])

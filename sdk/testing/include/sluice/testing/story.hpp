@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Tests that a connector keeps the meaning of its data. The story is a few changes to a shop's orders that connectors often get wrong:
 // an insert, an update, a removed field, a delete, a late item, two items with one time, the text 01067, a price of 10 and then 19.99,
-// and a time from last week.
+// and a time from last week. A sink also gets a row as a database sends it.
 //
 //     TEST(MySource, PlaysTheStory) {
 //       StandIn api;  // a SourceSubject and a SourceStory
@@ -26,6 +26,7 @@ struct StoryItem {
   std::string price = {};    // the digits of a number
   std::int64_t updated = 0;  // the time of its last change, in microseconds since 1970
   std::optional<std::string> note = {};
+  bool has_text_price = false;  // the price is a string, and not a number
 
   // An object with these five fields, or four without a note.
   [[nodiscard]] std::string json() const;
@@ -33,7 +34,7 @@ struct StoryItem {
 };
 
 // The parts that a back end or a connector may be unable to play.
-enum class StoryPart : std::uint8_t { kUpdate, kRemovedField, kDelete, kLateItem, kEventTime };
+enum class StoryPart : std::uint8_t { kUpdate, kRemovedField, kDelete, kLateItem, kEventTime, kDatabaseRow };
 // Each part that is left out, with the reason. Tell the connector's users the same.
 using StoryOmissions = std::map<StoryPart, std::string>;
 
