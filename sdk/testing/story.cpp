@@ -84,6 +84,10 @@ std::string story_difference(StoryTable expected, StoryTable found) {
   return {};
 }
 
+std::string story_finding(const StoryStep& step, const std::string& difference, const std::string& advice) {
+  return "After " + std::string(step.name) + ", " + difference + (advice.empty() ? "." : ". ") + advice;
+}
+
 void require_success(const std::optional<Outcome>& failure, const char* call) {
   if (failure) throw std::runtime_error(std::string(call) + " failed: " + shown(*failure));
 }
@@ -211,7 +215,7 @@ Findings play_story(SourceSubject& subject, SourceStory& back_end, const StoryOm
       apply_step(step, /*replaces=*/true, omitted, expected);
       const std::string advice = reader.restart_and_read().value_or(step.advice);
       if (const std::string difference = story_difference(expected, reader.table()); !difference.empty()) {
-        findings.push_back("After " + std::string(step.name) + ", " + difference + ". " + advice);
+        findings.push_back(story_finding(step, difference, advice));
         return;
       }
     }
@@ -240,8 +244,7 @@ Findings play_story(SinkSubject& subject, SinkStory& back_end, const StoryOmissi
         found[item.id].push_back(story_text(item, omitted));
       }
       if (const std::string difference = story_difference(expected, found); !difference.empty()) {
-        findings.push_back("After " + std::string(step.name) + ", " + difference + '.' +
-                           (is_from_database ? std::string(" ") + step.advice : ""));
+        findings.push_back(story_finding(step, difference, is_from_database ? step.advice : ""));
         return;
       }
     }

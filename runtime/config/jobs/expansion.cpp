@@ -7,8 +7,6 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
-#include <sluice/change/headers.hpp>
-
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/jobs/event_plan.hpp"
@@ -160,7 +158,7 @@ class SharedTables {
 
   // The step is in the sink, so that it covers stored records too, and a new source leaves the others running.
   void mark_rows_as_partial(ExpandedJob& part) const {
-    const json::object step{{"type", "add_fields"}, {"fields", json::object{{fmt::format("$headers.{}", cdc::kWholeRowHeader), "false"}}}};
+    const json::object step{{"type", "add_fields"}, {"fields", json::object{{"$headers.sluice.whole_row", "false"}}}};
     for (const std::size_t index : sinks_) {
       Tree& sink = part.connectors[index];
       append_steps(sink, {}, Tree::Array(1, json_to_tree(step, Tree(false, sink.origin))));

@@ -8,8 +8,6 @@
 #include <fmt/format.h>
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
-#include <sluice/change/headers.hpp>
-
 #include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/jobs/event_plan.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -71,7 +69,7 @@ bool sends_whole_rows(const JobMember& source, std::int64_t edition) {
 
 // Makes the offer `columns` mark each row as whole, in the step that describes it if there is one.
 void mark_whole_rows(JobDeclaration& source) {
-  const json::object step{{"type", "add_fields"}, {"fields", json::object{{fmt::format("$headers.{}", cdc::kWholeRowHeader), "true"}}}};
+  const json::object step{{"type", "add_fields"}, {"fields", json::object{{"$headers.sluice.whole_row", "true"}}}};
   json::value& transforms = source.offers["columns"].file["transforms"];
   json::array& steps = transforms.is_array() ? transforms.get_array() : transforms.emplace_array();
   json::object* const last = steps.empty() ? nullptr : steps.back().if_object();

@@ -180,21 +180,25 @@ class InfluxdbSource final : public CountedSource {
     }
   }
 
+  void report_renamed_tag(const std::string& name) {
+    context().raise_condition({.code = "influxdb.renamed_tag",
+                               .subject = name,
+                               .text = settings_.measurement + " has a new field " + name + ", so the column " + name +
+                                       " has that field in new rows, and the tag of the same name in earlier rows",
+                               .hint = "run `sluice state reset` to send every row again, with the tag in its own column"});
+  }
+
   // A field takes its column from a tag of the same name. If the points before `from` have only the tag, they were sent before that.
   void check_shared_names(std::int64_t from) {
+    const auto has_earlier_point = [&](const std::string& columns, const std::string& condition) {
+      const JsonResponse found = api_.run("SELECT " + columns + between(-kTimeMax, from) + condition + " LIMIT 1");
+      return json_element(series_of(found)["values"]).exists();
+    };
     for (const std::string& name : format_.schema().tags) {
       if (!format_.schema().fields.contains(name) || checked_names_.contains(name)) continue;
-      const auto has_earlier_point = [&](const std::string& columns, const std::string& condition) {
-        const JsonResponse found = api_.run("SELECT " + columns + between(-kTimeMax, from) + condition + " LIMIT 1");
-        return json_element(series_of(found)["values"]).exists();
-      };
       if (from > -kTimeMax && !has_earlier_point(identifier(name) + "::field", "") &&
           has_earlier_point("*", " AND " + identifier(name) + "::tag != ''")) {
-        context().raise_condition({.code = "influxdb.renamed_tag",
-                                   .subject = name,
-                                   .text = settings_.measurement + " has a new field " + name + ", so the column " + name +
-                                           " has that field in new rows, and the tag of the same name in earlier rows",
-                                   .hint = "run `sluice state reset` to send every row again, with the tag in its own column"});
+        report_renamed_tag(name);
       }
       checked_names_.insert(name);
     }
