@@ -160,7 +160,8 @@ TestRecord database_story_record(StoryItem item) {
   record.payload = item.json();
   // integer PRIMARY KEY, text, numeric(10,2), bigint and text
   record.headers.emplace_back(cdc::kColumnsHeader,
-                              R"({"id":[23,-1,1],"zip":[25,-1,0],"price":[1700,655366,0],"updated":[20,-1,0],"note":[25,-1,0]})");
+                              R"({"id":[23,-1,1],"zip":[25,-1,0],"price":[1700,655366,0],)"  // style-allow: sample data
+                              R"("updated":[20,-1,0],"note":[25,-1,0]})");
   return record;
 }
 

@@ -156,6 +156,7 @@ SINGLE_HOMES = [
     (r"year_month_day(?: \w+)?[({]std::chrono::year\(", "year_month_day day{std::chrono::year(y), m, d}",
      ("sdk/src/values/", "sdk/src/pure/retry.cpp", "connectors/sources/mysql_cdc_source/src/ddl/partitions.cpp"), "values::parse_moment"),
     (r'== "NULL"', 'item == "NULL"', ("sdk/src/values/", "sdk/python/sluice/mirror_conformance/", "connectors/lib/mysql/schema_reader.cpp",
+                                      "sdk/python/sluice/_row_values.py",  # Python's reader of arrays
                                       "connectors/sources/postgres_cdc_source/src/catalog/partitions.cpp"), "values::ArrayScanner"),
     (r"enum class (Family|ColumnKind|ConnectKind)\b", "enum class Family {", (), "TypeKind"),
     (r"\b(drop_columns|rename_columns|add_columns)\(", "void rename_columns() {",

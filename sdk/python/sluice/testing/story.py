@@ -22,7 +22,7 @@ from .drivers import SinkDriver, SourceDriver
 
 _DECLARATION = 'records = sluice.Rows(key="id", time="updated")'
 # integer PRIMARY KEY, text, numeric(10,2), text and timestamptz
-_DATABASE_COLUMNS = {"id": [23, -1, 1], "zip": [25, -1, 0], "price": [1700, 655366, 0], "note": [25, -1, 0], TIME: [1184, -1, 0]}
+_DATABASE_COLUMNS = {"id": [23, -1, 1], "zip": [25, -1, 0], "price": [1700, 655366, 0], "note": [25, -1, 0], TIME: [1184, -1, 0]}  # style-allow: sample data
 _ANY_POLL_INTERVAL = 7 * 86400  # the driver does not really wait for a PagedSource
 
 
