@@ -102,12 +102,13 @@ class PagedSource(Source[S]):
         lookback = timedelta(minutes=1 if self.newest_first else 0) if self.cursor_lookback is None else self.cursor_lookback
         memory = Memory(self.context, lookback)  # outlives a change of the page size
 
-        def start_items(state: Any) -> Level:
+        def start_items(state: Any, previous: Any) -> Level:
             if self.newest_first:
                 items = Level(NewestFirst(self.context, sizer.size, fetch), Feed.from_state(state))
             else:
                 items = Level(OldestFirst(self.context, sizer.size, fetch, lambda: self.unique_cursors), Mark.from_state(state))
-            return Level(Lookback(items.listing, fetch_once, memory), Tracked.from_state(items.position, state, memory.pages)) if lookback > timedelta(0) else items
+            pages = previous.pages if isinstance(previous, Tracked) else 0
+            return Level(Lookback(items.listing, fetch_once, memory), Tracked.from_state(items.position, state, pages)) if lookback > timedelta(0) else items
 
         children = Level(Children(self.context, limit, fetch_children, fetch), Pending.from_state(self.__state))
         return Reader(self.context, lambda: self.poll_interval, Starter(sizer, start_items), children, self.__state, replay, self.__probe)

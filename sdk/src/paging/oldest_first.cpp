@@ -120,15 +120,12 @@ class OldestFirstListing final : public Listing {
     const bool has_no_token = page.next_token.empty() && request_.page_token.empty();
     const bool may_hide = page.items.empty() && sizes_.may_be_full(listed) && !page.caught_up;
     if (!may_hide || !(repeats_token || (cursor && has_no_token))) return trail_.clear_stuck();
-    bool is_full = sizes_.is_full(listed);
-    if (cursor && is_tied && has_no_token && !is_full) {
+    if (cursor && is_tied && has_no_token && !sizes_.is_full(listed)) {
       const auto fetch_after = [&](const std::optional<Cursor>& after) { return fetch_({.after = after, .limit = request_.limit}); };
       const Fullness fullness = fullness_of_ties(sizes_, listed, *cursor, 1, fetch_after);
       if (fullness == Fullness::kNotFull || has_page_tokens(listed, fetch_)) return trail_.clear_stuck();
-      is_full = fullness == Fullness::kFull;
     }
-    // An error fails a one-off job, which would otherwise end as if it were complete.
-    trail_.set_stuck(is_full && context_.is_one_off() ? Severity::kError : Severity::kWarning,
+    trail_.set_stuck(Severity::kWarning,
                      "all " + std::to_string(listed) + " items of a full page were already read, so later items may be unreachable",
                      "check that fetch sends the cursor and the token; if a whole page shares one timestamp, raise page_size or set "
                      "Page::next_token");

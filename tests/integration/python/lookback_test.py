@@ -5,6 +5,7 @@ import unittest
 from unittest import mock
 
 import sluice
+from sluice.testing import SourceDriver
 
 from tests.integration.python.paging_model import Api
 from tests.integration.python.paging_test import HOUR, severities, values
@@ -33,6 +34,40 @@ class Lookback(unittest.TestCase):
         self.assertEqual(values(driver.drain()), ["7v0"])
         api.commit()
         self.assertEqual(values(driver.drain()), ["6v0"])
+
+    def test_a_rejected_late_item_of_the_last_sweep_is_emitted_again(self):
+        for newest_first in (True, False):
+            api = Api("time", "cursor", newest_first=newest_first, size=500, lookback=HOUR)
+            api.insert(3)
+            api.begin()
+            api.insert(5)
+            driver = api.driver()
+            driver.drain()
+            driver.drain()
+            api.commit()
+            with mock.patch("sluice._paging.lookback.time") as clock, mock.patch("sluice._paging.lookback_memory.time", clock):
+                clock.monotonic.side_effect, clock.time = lambda: time.monotonic() + 3700, time.time
+                self.assertEqual(values(driver.poll(store=False)), ["4v0"])
+                self.assertEqual(values(driver.drain() + driver.drain()), ["4v0"])
+
+    def test_a_rejected_late_item_is_emitted_again_after_the_page_has_shrunk(self):
+        rows, failures = [1, 2, 4, 5], []
+
+        class Shrinking(sluice.PagedSource[sluice.PagingSettings]):
+            cursor_lookback = HOUR
+
+            def fetch(self, cursor):
+                if failures and cursor == 5:
+                    raise failures.pop()
+                return [sluice.Record(str(n), cursor=n) for n in sorted(rows) if cursor is None or n > cursor]
+
+        driver = SourceDriver(Shrinking, {"page_size": 100})
+        driver.drain()
+        driver.drain()
+        rows.append(3)
+        failures.append(sluice.PageTooLarge("test.large", "too large"))
+        self.assertEqual(values(driver.poll(store=False, wait=1000)), ["3"])
+        self.assertEqual(values(driver.drain() + driver.drain()), ["3"])
 
     def test_the_window_is_bounded_and_an_idle_poll_makes_one_request_after_it(self):
         for newest_first in (True, False):

@@ -320,13 +320,6 @@ class UnusualBackEnds(unittest.TestCase):
                 self.assertEqual(codes, ["paging.stuck"] * hides, (times, sign, ignores))
                 driver.restart()
 
-    def test_a_full_page_of_ties_fails_a_one_off_job(self):
-        for is_one_off, severity in ((False, "warning"), (True, "error")):
-            driver = source_of(lambda _: at(*([5, n] for n in range(500))))
-            driver.context.is_one_off = is_one_off
-            driver.drain()
-            self.assertEqual(severities(driver), {"paging.stuck": severity})
-
     def test_9000_ties_are_no_capped_page(self):
         class Tied(sluice.PagedSource[sluice.PagingSettings]):
             def fetch(self, cursor):

@@ -99,8 +99,7 @@ TEST(PagingTies, AreReportedEvenIfNothingLiesBeyondACappedPage) {
       for (int run = 0; run < 2; ++run) {
         reading.drain();
         const Texts codes = reading.errors.empty() ? reading.conditions() : Texts{reading.errors.front()};
-        const char* const code = variant == 0 && listing.cap == 13 ? "paging.stuck!" : "paging.stuck";  // only that page is certainly full
-        EXPECT_EQ(codes, Texts(listing.tied > listing.cap ? 1 : 0, code)) << listing.tied << " " << variant;
+        EXPECT_EQ(codes, Texts(listing.tied > listing.cap ? 1 : 0, "paging.stuck")) << listing.tied << " " << variant;
         reading.restart();
       }
     }

@@ -44,6 +44,7 @@ class Memory:
         self.settled: Any = None
         self.has_caught_up = False
         self._floor: Any = None
+        self._floor_page = 0  # the count of pages when the floor last rose
         self._entries: dict[str, tuple[Any, int]] = {}  # by identity: the value, and the number of its page
         self._tops: collections.deque[tuple[float, Any]] = collections.deque()  # each with the time of the first sweep that saw it
         self._backlog_end: Any = None  # the value at which the source first caught up
@@ -53,8 +54,9 @@ class Memory:
     def update(self, floor: Any, stored: Sequence[Entry], top: Any, pages: int) -> None:
         """Called before each request, with the parts of the position. Its count of `pages` is lower after a rejected batch."""
         if pages < self.pages:
-            self._entries = {identity: entry for identity, entry in self._entries.items() if entry[1] <= pages}
-            self.pages = pages
+            # A floor that rose after a rejected page may hide its records, so the memory then starts again from the stored window.
+            self._entries = {identity: entry for identity, entry in self._entries.items() if max(entry[1], self._floor_page) <= pages}
+            self.pages, self._floor_page = pages, min(self._floor_page, pages)
         if not self._entries:
             self._restore(floor, stored, top)
         if self.has_caught_up and self._backlog_end is None and top is not None:
@@ -124,6 +126,7 @@ class Memory:
         """Raises the floor to the highest of `values`."""
         if (floor := max(values, default=None)) is not None:
             self._floor, self._entries = floor, {identity: entry for identity, entry in self._entries.items() if entry[0] > floor}
+            self._floor_page = self.pages
 
     def _postpone_deep_sweep(self) -> None:
         self._deep_due = time.monotonic() + self.seconds * min(len(self._entries) / _RECORDS_OF_LONGEST_PAUSE, 1) / 2

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from typing import Any
 
-from ..context import Context, Severity
+from ..context import Context
 from ..cursors import UNIQUE_HINT, Mark, as_stored, fingerprint, is_opaque, unseen, value_of, with_seen
 from ..errors import ConnectorError, FatalError, SluiceError
 from ..pages import PageRequest, PageTokenExpired
@@ -105,8 +105,8 @@ class OldestFirst(Listing):
             self._check_across_pages(mark, listed)
         is_loop = self.trail.leads_back(token, page.next_token)
         next_token = None if is_loop or page.next_token == token else page.next_token
-        if not records and page.next_token == token and (fullness := self._fullness(mark, page)) is not Fullness.NOT_FULL:
-            self._report_full_page(page, is_certain=fullness is Fullness.FULL)
+        if not records and page.next_token == token and self._may_hide_records(mark, page):
+            self._report_full_page(page)
         elif not is_loop:
             self.trail.clear_stuck()
         must_wait = self.trail.must_wait(not records and next_token is not None and not page.caught_up)
@@ -125,22 +125,18 @@ class OldestFirst(Listing):
             self._reported_time = None
             self.context.clear_condition("paging.ties")
 
-    def _fullness(self, mark: Mark, page: Response) -> Fullness:
+    def _may_hide_records(self, mark: Mark, page: Response) -> bool:
         """An inclusive query repeats the last record, or those that share its time. They hide later records only if they fill the page."""
         size = len(page.records)
         if page.caught_up or size < 2 or not self.sizes.may_be_full(size):
-            return Fullness.NOT_FULL
-        if self.sizes.is_full(size):
-            return Fullness.FULL
-        if page.next_token is not None or not mark.ties or value_of(as_stored(page.records[0].cursor)) != value_of(mark.cursor):
-            return Fullness.POSSIBLY_FULL
+            return False
+        if self.sizes.is_full(size) or page.next_token is not None or not mark.ties or value_of(as_stored(page.records[0].cursor)) != value_of(mark.cursor):
+            return True
         fullness = fullness_of_ties(self.sizes, size, mark.cursor, 1, self._probe)
-        return Fullness.NOT_FULL if fullness is Fullness.NOT_FULL or has_page_tokens(size, self._fetch) else fullness
+        return fullness is not Fullness.NOT_FULL and not has_page_tokens(size, self._fetch)
 
-    def _report_full_page(self, page: Response, is_certain: bool) -> None:
-        """An error fails a one-off job, which would otherwise end as if it were complete."""
-        severity: Severity = "error" if is_certain and self.context.is_one_off else "warning"
-        self.trail.set_stuck(severity, f"all {len(page.records)} records of a full page were already read, so later ones may be unreachable", _STUCK_HINT)
+    def _report_full_page(self, page: Response) -> None:
+        self.trail.set_stuck("warning", f"all {len(page.records)} records of a full page were already read, so later ones may be unreachable", _STUCK_HINT)
 
     def _check_across_pages(self, mark: Mark, listed: list[Record]) -> None:
         if not listed:
@@ -179,7 +175,7 @@ class OldestFirst(Listing):
             self.trail.restart()
         is_loop = self.trail.leads_back(token, next_token)
         if not records and self.sizes.may_be_full(len(listed)) and not page.caught_up and next_token is not None and next_token == token:
-            self._report_full_page(page, is_certain=self.sizes.is_full(len(listed)))
+            self._report_full_page(page)
         elif not is_loop:
             self.trail.clear_stuck()
         turns = next_token is not None and next_token != token and not is_loop

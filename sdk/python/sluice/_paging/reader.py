@@ -45,7 +45,7 @@ class Starter(NamedTuple):
     """Starts the listing of the source's records with the page size of `sizer`."""
 
     sizer: PageSizer
-    start: Callable[[Any], Level]  # at a stored state
+    start: Callable[[Any, Any], Level]  # at a stored state, with the position of the listing that it replaces
 
 
 class Reader:
@@ -53,7 +53,7 @@ class Reader:
                  probe: Probe) -> None:
         self._context, self._poll_interval, self._replay, self._probe = context, poll_interval, replay, probe
         self._starter = items
-        self._items, self._children = items.start(state), children
+        self._items, self._children = items.start(state, None), children
         self._in_flight: dict[int, tuple[Level, Level]] = {}  # the progress before each batch that has no result yet
         self._failure: Exception | None = None
 
@@ -116,7 +116,7 @@ class Reader:
         sizer, start = self._starter
         if not reads_children and self._level.listing.limit != sizer.size:  # a token may be valid for only one page size, so the listing continues as after a restart
             self._level.listing.retire()
-            self._level = start(as_stored(self._state()))
+            self._level = start(as_stored(self._state()), self._level.position)
         listing, position = self._level.listing, self._level.position
         try:
             with stop_at_record_error('return Record(..., problem="why") for the item to reject it, or Record(..., skip=True) to pass over it'):
