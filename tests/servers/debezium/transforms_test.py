@@ -272,6 +272,13 @@ class SameResults(unittest.TestCase):
                 jobs.append({"connector": formats | {"transforms": [step]}, "topic": TOPIC, "records": records})
         self.compare(jobs)
 
+    def test_flatten_fails_a_date_without_a_schema(self):
+        formats = {f"{end}{side}_format": json_converter(self.rng, False) for end in ("input", "output") for side in ("", "_key")}
+        steps = [{"type": CONNECT + "transforms.TimestampConverter$Value", "field": "at", "target.type": "Timestamp"},
+                 {"type": CONNECT + "transforms.Flatten$Value"}]
+        records = [{"origin_timestamp_us": 10**15, "headers": [], "payload": payload} for payload in ('{"at": 5}', '{"a": {"b": 1}}')]
+        self.compare([{"connector": formats | {"transforms": steps, "output_format": STRING}, "topic": TOPIC, "records": records}])
+
     def test_debezium_transforms(self):
         self.compare([make_job(self.rng, True) for _ in range(100)])
 

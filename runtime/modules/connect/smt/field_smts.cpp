@@ -189,6 +189,8 @@ struct Flatten {
     for (const auto& [name, value] : map.fields()) {
       if (value.is(Kind::kObject)) {
         add_entries(value, joined(prefix, name, arena), out, arena);
+      } else if (!is_null(value) && class_of(value) == Type::kInstant) {
+        throw DataError(fmt::format("Flatten cannot flatten the date in `{}` without a schema; convert it after Flatten", name));
       } else {
         out.append(arena, joined(prefix, name, arena), value);
       }
