@@ -55,6 +55,8 @@ struct LogOptions {
   std::uint64_t segment_bytes = 1ULL << 30;  // a segment rolls before the entry that would cross it
   std::uint64_t index_stride_bytes = kIndexStrideBytes;
   std::uint64_t hot_bytes = kHotBytesDefault;
+  // With a timer, a written entry leaves memory after one to two of these spans. Zero keeps it until newer entries displace it.
+  std::chrono::nanoseconds hot_span{0};
   std::uint64_t survivor_budget_bytes = kSurvivorBudgetBytes;
   // With it and with a clock, zeros are written ahead of entries with must_sync. Shared by the logs of a node.
   std::shared_ptr<PrewriteBudget> prewrite;

@@ -99,8 +99,9 @@ Entries LogTail::read_cached(const ScanRequest& request) const {
   return out;
 }
 
-void LogTail::evict() {
-  while (cache_bytes_ > options_.hot_bytes && !cache_.empty() && cache_.front().header().op <= segments_.written_op()) {
+void LogTail::evict(Op cold) {
+  while (!cache_.empty() && cache_.front().header().op <= segments_.written_op() &&
+         (cache_bytes_ > options_.hot_bytes || cache_.front().header().op <= cold)) {
     cache_bytes_ -= cache_.front().header().stored_bytes();
     cache_.pop_front();
   }

@@ -41,8 +41,8 @@ class LogTail {
   [[nodiscard]] bool is_cached(Offset offset) const { return !cache_.empty() && offset >= cache_.front().header().base_offset; }
   [[nodiscard]] const entry::EntryHeader& cached_header(Op op) const { return cache_[op - cache_.front().header().op].header(); }
   [[nodiscard]] Entries read_cached(const ScanRequest& request) const;
-  // Shrinks the cache to LogOptions::hot_bytes, as far as its entries are written.
-  void evict();
+  // Drops the entries up to `cold`, and shrinks the cache to LogOptions::hot_bytes, as far as its entries are written.
+  void evict(Op cold = Op{0});
 
   // Makes `target` the head. The segment list must have been cut already.
   void forget_after(const LogHead& target);

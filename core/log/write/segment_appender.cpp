@@ -108,7 +108,20 @@ std::vector<PersistJob> SegmentAppender::flush_jobs() const {
 void SegmentAppender::on_written(const Chunk& chunk) {
   segments_.extend(chunk.end, chunk.index_entries);
   tail_.evict();
+  schedule_eviction();
   chunk_.reset();
+}
+
+// Otherwise every log that was ever written would keep its hot_bytes. An idle log has no timer.
+void SegmentAppender::schedule_eviction() {
+  const std::chrono::nanoseconds span = io_.options().hot_span;
+  if (awaits_eviction_ || span.count() == 0 || !io_.has_timer() || !tail_.is_cached(segments_.written_op())) return;
+  awaits_eviction_ = true;
+  io_.after(span, [this, cold = segments_.written_op()] {
+    awaits_eviction_ = false;
+    tail_.evict(cold);
+    schedule_eviction();
+  });
 }
 
 }  // namespace sluice::log

@@ -60,6 +60,7 @@ class SegmentAppender {
 
   [[nodiscard]] std::vector<PersistJob> flush_jobs() const;
   void on_written(const Chunk& chunk);
+  void schedule_eviction();
 
   LogIo& io_;
   SegmentList& segments_;
@@ -68,6 +69,7 @@ class SegmentAppender {
   ZeroFiller& zeros_;
   std::shared_ptr<Chunk> chunk_;  // shared with the jobs that write it
   bool flushing_ = false;
+  bool awaits_eviction_ = false;
 };
 
 }  // namespace sluice::log

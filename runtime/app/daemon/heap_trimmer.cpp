@@ -15,6 +15,7 @@ namespace sluice::app {
 namespace {
 
 constexpr std::chrono::milliseconds kHeapCheckInterval{500};
+constexpr std::uint64_t kChecksPerTrim = 20;
 
 std::uint64_t own_resident_bytes() {
   std::uint64_t mapped_pages = 0;
@@ -28,8 +29,11 @@ void trim_heap_until(const std::stop_token& stop) {
   std::mutex mutex;
   std::condition_variable_any stopped;
   std::unique_lock lock(mutex);
-  for (std::uint64_t lowest = 0; !stopped.wait_for(lock, stop, kHeapCheckInterval, [&] { return stop.stop_requested(); });)
+  std::uint64_t lowest = 0;
+  for (std::uint64_t checks = 1; !stopped.wait_for(lock, stop, kHeapCheckInterval, [&] { return stop.stop_requested(); }); ++checks) {
+    if (checks % kChecksPerTrim == 0) ::malloc_trim(0);
     lowest = HeapTrimmer::check(lowest, own_resident_bytes, [] { ::malloc_trim(0); });
+  }
 }
 
 }  // namespace

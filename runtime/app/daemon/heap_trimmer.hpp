@@ -7,11 +7,12 @@
 
 namespace sluice::app {
 
-// Returns free heap pages to the system when the process has grown. glibc keeps freed batch buffers in the arena of each thread that
-// allocated them, so under a long backlog the resident size would otherwise creep far beyond the memory in use.
+// Returns free heap pages to the system when the process has grown, and every ten seconds. glibc keeps freed buffers in the arena of each
+// thread that allocated them, and a restarted connector gets another arena. The resident size would otherwise creep far beyond the memory
+// in use.
 class HeapTrimmer {
  public:
-  // A smaller process reuses its buffers without page faults.
+  // Between the periodic trims, a smaller process reuses its buffers without page faults.
   static constexpr std::uint64_t kResidentBytesMin = 96ULL << 20;
 
   HeapTrimmer();
