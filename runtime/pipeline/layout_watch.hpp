@@ -16,6 +16,7 @@ class LayoutWatch {
 
   // The connector uses the topic as described here.
   void watch(const client::TopicInfo& topic);
+  void forget(const client::TopicName& topic) { watched_.erase(topic); }
   // Compares the layouts if that is due, and returns a topic whose layout has changed.
   [[nodiscard]] std::optional<client::TopicName> changed(Clock::Monotonic now);
 

@@ -78,9 +78,8 @@ Result<void> check_redrivable(store::RecordReader& reader, const client::TopicIn
 }  // namespace
 
 plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session, LayoutWatch& layouts) {
-  bool restarted = false;
+  const bool restarted = !session.context().is_first_session;
   session.board().update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
-    restarted = status.restarts > 0 || session.reconnect().is_reopening();
     status.partitions.clear();
     tracker.set_blocked(false);
   });
@@ -90,6 +89,7 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
   if (!names) return std::unexpected(to_outcome(names.error()));
   for (const client::TopicName& name : *names) {
     const auto topic = session.store().topics.describe_topic(name);
+    if (!topic && topic.error().is(client::Errc::kTopicNotFound) && is_read_by_pattern(config, name)) continue;  // deleted meanwhile
     if (!topic) return std::unexpected(to_outcome(topic.error()));
     if (!session.context().partitions) layouts.watch(*topic);  // else the back end assigns new partitions
     const auto reads_added = reads_all_of_added_partitions(session, *topic, restarted);
@@ -105,6 +105,8 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
                                    partition.is_added && *reads_added ? config::StartFrom(config::StartEarliest{}) : config.start_from);
       if (claim) {
         claims->push_back(*std::move(claim));
+      } else if (is_deleted_match(session, name, topic->incarnation)) {
+        break;
       } else if (partition.refused ? claim.error().kind() != ErrorKind::kRetry : claim.error().is(client::Errc::kPartitionRefused)) {
         show_refused(session, topic->name, partition.index, claim.error());
       } else {
@@ -113,6 +115,12 @@ plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(Sink
     }
   }
   return claims;
+}
+
+bool is_deleted_match(const SinkSession& session, const client::TopicName& name, Incarnation incarnation) {
+  if (!is_read_by_pattern(session.config(), name)) return false;
+  const auto topic = session.store().topics.describe_topic(name);
+  return topic ? topic->incarnation != incarnation : topic.error().is(client::Errc::kTopicNotFound);
 }
 
 Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offset> only) {

@@ -38,4 +38,7 @@ struct RedriveClaim {
 // Claims the dead-letter partition for the letter at `only`, or for all that were not redriven yet.
 [[nodiscard]] Result<RedriveClaim> claim_dead_letters(SinkSession& session, std::optional<Offset> only);
 
+// Whether the sink reads this topic through a pattern, and it has been deleted since. False if the log does not respond.
+[[nodiscard]] bool is_deleted_match(const SinkSession& session, const client::TopicName& name, Incarnation incarnation);
+
 }  // namespace sluice::pipeline

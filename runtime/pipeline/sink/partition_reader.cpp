@@ -6,6 +6,7 @@
 #include <sluice/blocks/mixed.hpp>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/sink/partition_claim.hpp"
 #include "runtime/transform/chain.hpp"
 
 namespace sluice::pipeline {
@@ -20,7 +21,7 @@ constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, besi
 }  // namespace
 
 bool PartitionReader::wants_records(Instant now, std::uint64_t bytes_max) const {
-  if (reading_ || retry_.waiting(now) || lane_.queued_bytes() >= bytes_max) return false;
+  if (reading_ || stopped_ || retry_.waiting(now) || lane_.queued_bytes() >= bytes_max) return false;
   return reads_blocks_ || lane_.fresh_records() < lane_.options().batching.records_max;
 }
 
@@ -126,7 +127,14 @@ Result<std::vector<SharedOutputs>> PartitionReader::apply_transforms(client::Rea
   return outputs;
 }
 
+bool PartitionReader::is_finished_and_deleted() const {
+  if (redrive_end_ || !at_end() || !lane_.progress().drained()) return false;
+  return is_deleted_match(session_, assignment_.topic, assignment_.incarnation);
+}
+
 void PartitionReader::on_read_failed(const Error& error) {
+  // PatternWatch ends the session.
+  if (partition_is_gone(error) && is_finished_and_deleted()) return stop();
   if (error.is(client::Errc::kOutOfRange)) {
     const auto earliest = earliest_of(error);
     const Offset from = lane_.read_next();

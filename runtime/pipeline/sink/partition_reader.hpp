@@ -62,6 +62,8 @@ class PartitionReader {
   [[nodiscard]] bool expand_for_transforms(std::uint64_t bytes_max);
   void add_to_lane(client::ReadResult result);
   void on_read_failed(const Error& error);
+  // Whether a topic that a pattern matched has been deleted after the sink committed all that it had read.
+  [[nodiscard]] bool is_finished_and_deleted() const;
   // Shortens `result` if its output is too large to hold. The rest is read again.
   [[nodiscard]] Result<std::vector<SharedOutputs>> apply_transforms(client::ReadResult& result);
   [[nodiscard]] client::ReadResult unwrap_dead_letters(client::ReadResult result, Offset end);

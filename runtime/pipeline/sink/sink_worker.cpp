@@ -139,6 +139,9 @@ std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
     // Continues after a conflict, so that a rollback is recorded in every partition that shows one.
     for (std::size_t i = 0; i < claims.size(); ++i) {
       auto failure = validator.validate(claims[i], resume_next[i]);
+      // The next session claims only the topics that are left.
+      if (failure && is_deleted_match(session_, claims[i].assignment.topic, claims[i].assignment.incarnation))
+        stop(now() + context_.shutdown_deadline);
       if (failure && !stops_connector(*failure)) return failure;
       if (!first_failure) first_failure = std::move(failure);
     }

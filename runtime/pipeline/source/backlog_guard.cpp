@@ -48,6 +48,13 @@ Result<void> BacklogGuard::watch(const client::TopicInfo& topic) {
   return inspect(topic, context_.known_sinks());
 }
 
+void BacklogGuard::forget(const client::TopicInfo& topic) {
+  const auto watched = topics_.find(topic.name);
+  if (watched == topics_.end()) return;
+  std::erase_if(by_partition_, [&](const auto& partition) { return partition.second == &watched->second; });
+  topics_.erase(watched);
+}
+
 void BacklogGuard::count(const PolledRecords& records) {
   for (const PolledRecords::Part& part : records.parts) {
     Watched& watched = *by_partition_.at(part.to);

@@ -21,6 +21,8 @@ class BacklogGuard {
 
   // Places the holds. Call it before the first append to the topic.
   [[nodiscard]] Result<void> watch(const client::TopicInfo& topic);
+  // Call it after the topic was deleted.
+  void forget(const client::TopicInfo& topic);
   // Call it before the records are appended.
   void count(const PolledRecords& records);
   // Returns whether the source must wait. Reads the log only if a check is due.

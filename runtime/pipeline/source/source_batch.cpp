@@ -83,6 +83,13 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
   return index;
 }
 
+void SourceBatch::close_route(const client::TopicName& topic) {
+  const auto output = std::ranges::find(outputs_, topic, &Output::topic);
+  if (output == outputs_.end()) return;
+  output->partitions = std::vector<Partition>();
+  output->sticky = 0;
+}
+
 Result<std::uint32_t> SourceBatch::find_route(std::uint32_t output, std::string_view topic) {
   if (output >= configured_outputs_) return fail(sluice::Errc::kInvalidArgument, fmt::format("there is no [[streams]] entry {}", output));
   auto& routes = outputs_[output].routes;
@@ -197,6 +204,9 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   if (first) used_.push_back(&target);
   target.size_bytes = target.batch.size_bytes();
   ++polled_.records;
+  if (!record.payload && options_.on_table_gone && output >= configured_outputs_) {
+    if (const auto table = changes::table_mention(record); table && table->is_gone) options_.on_table_gone(to.topic);
+  }
   return plugin::AppendAnswer::kOk;
 }
 

@@ -53,6 +53,7 @@ class SourceBatch final : public plugin::RecordSink {
     // Creates a topic that the plugin names only with its first record, because the transforms may send all of them elsewhere.
     bool defers_topics = false;
     bool stops_at_truncation = false;  // of a dead letter, because the broker would then drop the only whole copy
+    std::function<void(const client::TopicName& topic)> on_table_gone{};  // a `gone` marker was added for this routed topic
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}
@@ -89,6 +90,8 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] plugin::CallResult<std::uint32_t> route_transformed(std::uint32_t output, std::string_view topic);
   // As route_transformed(), but a failure does not stop the connector.
   [[nodiscard]] Result<std::uint32_t> open_route(std::uint32_t output, std::string_view topic);
+  // Forgets the partitions of a routed topic that was deleted. Its next record creates it again. Call it only after take().
+  void close_route(const client::TopicName& topic);
 
  private:
   struct Partition {

@@ -67,6 +67,10 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
   const bool waits = descriptor_.can_wait || context_.sources_wait;
   if (waits && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
+  if (DroppedTopics::applies_to(context_) && !(transformer_ && transformer_->routes())) dropped_topics_.emplace(context_);
+  const auto note_gone = [this](const client::TopicName& topic) {
+    if (dropped_topics_) dropped_topics_->note(topic);
+  };
   const auto find_copy = [this](std::string_view topic) { return copies_ ? copies_->find(topic) : std::nullopt; };
   const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
     const config::StreamConfig& stream = config().streams[output];
@@ -87,7 +91,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                          .find_copy = find_copy,
                                                          .accepts_blocks = [this] { return context_.store->writer.accepts_row_blocks(); },
                                                          .defers_topics = transformer_ && transformer_->routes(),
-                                                         .stops_at_truncation = config().safeguards.stops_at_truncation});
+                                                         .stops_at_truncation = config().safeguards.stops_at_truncation,
+                                                         .on_table_gone = note_gone});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
     transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);

@@ -7,6 +7,7 @@
 
 #include <sluice/abi/traits.h>
 
+#include "runtime/pipeline/disk/disk_budget.hpp"
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
@@ -28,7 +29,7 @@ Ending SourceWorker::serve() {
     if (!ahead_ && !unstored_action_ && restart_for_new_layout()) break;
     maintain_conditions();
     // What was handed out already gets its answer first: somebody may wait for it.
-    if (!ahead_ && !unstored_action_ && (paused() || sinks_are_behind()) && !pause()) continue;
+    if (!ahead_ && !unstored_action_ && (paused() || must_wait()) && !pause()) continue;
     inbox_->run(Instant{0});
     run_action(splits_.empty() ? "has no splits" : "");
     pass_signals();
@@ -41,6 +42,7 @@ Ending SourceWorker::serve() {
       wait(pacer_.next_poll_at());
       continue;
     }
+    remove_dropped_topics();
     if (!ahead_) look_for_splits();
     if (!ahead_ && !ending_ && (unstored_action_ ? reconnect().instance_is_unsafe() : reconnect().is_due(now()))) {
       ending_ = reopen();
@@ -137,13 +139,29 @@ Instant SourceWorker::poll_deadline() const {
 void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
   if (reconnect().is_due(now()) || restart_for_new_layout()) return;  // a busy source always has a batch ahead
-  if (!actions_.empty() || (signals_ && signals_->has_result()) || (backlog_ && backlog_->check(now()))) return;
+  if (!actions_.empty() || (signals_ && signals_->has_result()) || !reasons_to_wait().empty()) return;
+  if (dropped_topics_ && dropped_topics_->is_due(now())) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
   const bool empty = ahead_ && !ahead_->report.needs_result() && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;
   if (!empty) return;
   ahead_.reset();
   pacer_.drained(now());
+}
+
+void SourceWorker::remove_dropped_topics() {
+  if (!dropped_topics_ || ahead_ || retry_.attempts() > 0 || !dropped_topics_->is_due(now())) return;
+  for (const client::TopicInfo& topic : dropped_topics_->remove_delivered(*instance_, now())) {
+    log_.info("deleted the topic {}: its table is gone, and all its records are delivered", client::to_string(topic.name));
+    batch_->close_route(topic.name);
+    layouts_.forget(topic.name);
+    if (backlog_) backlog_->forget(topic);
+    for (auto& [name, split] : splits_) {
+      for (const client::PartitionInfo& partition : topic.partitions) split.routed_epochs.erase(partition.ref);
+    }
+    // The plugin may use the number of a deleted topic again, so only a new session frees it.
+    if (++removed_topics_ == kSourceTopicsMax / 16) stop(now() + context_.shutdown_deadline);
+  }
 }
 
 void SourceWorker::take(Polled polled) {
@@ -278,6 +296,7 @@ void SourceWorker::deliver(Polled& polled) {
     retry_.succeeded();
     finish_action(/*stored=*/true);
     context_.board->progressed(/*delivered=*/polled.records.records > 0);
+    if (context_.disk_budget != nullptr) context_.disk_budget->count(report.bytes);
     return;
   }
   forget(polled);

@@ -12,6 +12,7 @@
 #include "runtime/pipeline/bulk.hpp"
 #include "runtime/pipeline/rate_limit.hpp"
 #include "runtime/pipeline/source/backlog_guard.hpp"
+#include "runtime/pipeline/source/dropped_topics.hpp"
 #include "runtime/pipeline/source/rejection_ratio.hpp"
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
@@ -123,6 +124,8 @@ class SourceWorker final : public Worker {
   [[nodiscard]] std::optional<Polled> poll(Instant wait_until);
   void poll_ahead();
   [[nodiscard]] Instant poll_deadline() const;
+  // Does nothing unless that is due and no batch is in flight.
+  void remove_dropped_topics();
   void take(Polled polled);
   void show_input(Input input);
   void idle(Instant until);
@@ -152,8 +155,11 @@ class SourceWorker final : public Worker {
   void finish_action(bool stored);
   // Passes new records of the source's signal topic to it, unless a batch is in flight.
   void pass_signals();
-  [[nodiscard]] bool sinks_are_behind();
-  // Waits while an operator has paused the source or a sink is too far behind, and runs actions meanwhile.
+  // The conditions that hold the source back: a sink that is too far behind, or the disk budget.
+  [[nodiscard]] std::vector<plugin::Condition> reasons_to_wait();
+  // Shows them, and returns whether there are any.
+  [[nodiscard]] bool must_wait();
+  // Waits while an operator has paused the source or must_wait(), and runs actions meanwhile.
   void hold_polls();
 
   // source_append.cpp
@@ -192,6 +198,8 @@ class SourceWorker final : public Worker {
   std::optional<BacklogGuard> backlog_;                                                    // of a source that can wait
   std::optional<std::pair<std::shared_ptr<PendingAction>, std::string>> unstored_action_;  // with its result
   Instant prompt_polls_until_{0};  // polls wait only briefly until then, because an action often follows another
+  std::optional<DroppedTopics> dropped_topics_;
+  std::size_t removed_topics_ = 0;
   std::optional<TopicSignals> signals_;
   bool knows_signal_topic_ = false;
   Input shown_input_ = Input::kUnknown;
