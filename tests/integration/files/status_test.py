@@ -52,6 +52,26 @@ class Status(FilesTest):
         self.sink("out", "out/app.log")
         self.assertIn("ReadWritePaths", self.failing_doctor("mount -t tmpfs -o ro none out"))
 
+    def test_sources_share_half_of_the_descriptor_limit(self):
+        keys = ("a", "b", "c")
+        for key in keys:
+            for number in range(400):
+                self.append(f"{key}/{number}.log", f"{key} {number}\n")
+            self.source(key, f"{key}/*.log")
+        self.daemon.start(wrapper=("prlimit", "--nofile=1024:1024"))
+        wait_for(lambda: self.daemon.serving(keys), "the sources")
+        wait_for(lambda: all(self.daemon.status(key)["source"]["appended"] == 400 for key in keys), "every line")
+
+        def open_files():
+            text = self.daemon.request("GET", "/metrics")
+            return [float(line.split()[-1]) for line in text.splitlines() if 'name="open_files"' in line]
+        wait_for(lambda: len(open_files()) == 3 and max(open_files()) <= 512 // 3, "equal shares")
+        for key in keys:
+            for number in range(400):
+                self.append(f"{key}/{number}.log", "more\n")
+        wait_for(lambda: all(self.daemon.status(key)["source"]["appended"] == 800 for key in keys), "the lines of closed files")
+        self.assertNotIn("Too many open files", self.daemon.log())
+
     def test_source_polls_without_inotify(self):
         self.append("in/app.log", "one\n")
         self.source("in", "in/*.log")

@@ -54,6 +54,7 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
   if (options_.all != nullptr) leave_to_others();
   for (auto it = files_.begin(); it != files_.end();) update(TrackedFilePtr(it++->second));
   open_.remove_closed();
+  open_.resize(std::max(files_.size(), scan_.listing.files.size()), now);
 
   // Files with a position of their own come first, so that no copy can claim that position.
   std::vector<FoundFile> matches = untracked_matches();

@@ -131,7 +131,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
              "A rotated or deleted file is considered complete once it has been unmodified for this long.");
   b.optional("max_files", &FileSourceConfig::max_files, 512, {1, 16'384},
              "Maximum files kept open (per directory with split_by_folder). Other files are opened when they change. "
-             "The source keeps the most recently modified ones open, and uses at most half of the process's descriptor limit. The "
+             "The source keeps the most recently modified ones open. All file sources share half of the process's descriptor limit. The "
              "gauge is open_files.");
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work. "
@@ -244,9 +244,7 @@ std::vector<std::string> FileSource::splits() {
 std::unique_ptr<SplitReader> FileSource::read_split(const Split& split) {
   FileSetOptions options = options_;
   options.start_at_end = config_.start_from == StartFrom::kLatest && !split.state;
-  // The log and the other connectors need descriptors too.
-  const std::size_t share = descriptor_limit() / 2 / std::max<std::size_t>(1, folders_.size());
-  options.max_open_files = std::clamp<std::size_t>(share, 1, config_.max_files);
+  options.max_open_files = config_.max_files;
   std::string folder;
   if (config_.split_by_folder) {
     folder = folders_.find(split.name)->second;

@@ -18,7 +18,17 @@ std::int64_t keep_open_priority(const TrackedFile& file) {
 void OpenFiles::add(const TrackedFilePtr& file, const Now& now) {
   if (!file->content().is_open()) return;
   if (std::find(files_.begin(), files_.end(), file) == files_.end()) files_.push_back(file);
-  while (files_.size() > limit_) {
+  close_surplus(now);
+}
+
+void OpenFiles::resize(std::size_t count, const Now& now) {
+  share_.want(std::min(count, limit_));
+  close_surplus(now);
+}
+
+void OpenFiles::close_surplus(const Now& now) {
+  const std::size_t allowed = std::min(limit_, share_.keep(std::min(files_.size(), limit_)));
+  while (files_.size() > allowed) {
     const auto oldest = std::min_element(files_.begin(), files_.end(), [](const TrackedFilePtr& a, const TrackedFilePtr& b) {
       return keep_open_priority(*a) < keep_open_priority(*b);
     });
