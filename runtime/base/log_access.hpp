@@ -16,6 +16,9 @@ void write_public(Level level, std::string_view message);
 // Writes a line of level info, even if the configured level is higher. The caller masks secrets.
 void write_at_any_level(std::string_view message);
 
+// Writes the text as it is, after the lines that are queued. Does not wait for the reader of standard error; call flush() before exiting.
+void print_to_stderr(std::string_view text);
+
 // Applies mask_data() with every secret that add_secrets() has received.
 [[nodiscard]] std::string mask_known_secrets(std::string_view text);
 

@@ -16,6 +16,7 @@
 #include "runtime/base/recent_log.hpp"
 #include "runtime/base/repeat_filter.hpp"
 #include "runtime/base/secret_masker.hpp"
+#include "runtime/base/stderr_queue.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -23,6 +24,7 @@ namespace sluice::logging {
 namespace {
 
 constexpr std::chrono::seconds kRepeatWindow{30};
+constexpr std::chrono::seconds kStderrFlushWait{1};
 constexpr std::size_t kMessageBytesMax = 16 * 1024;
 constexpr std::array<std::string_view, 5> kLevelNames{"trace", "debug", "info", "warn", "error"};
 
@@ -53,6 +55,7 @@ class LogWriter {
     write_held_back(repeats_.drain());
     level_.store(level, std::memory_order_relaxed);
     format_ = format;
+    is_daemon_ = true;
   }
   void add_secrets(const std::vector<std::string>& secrets) {
     const std::lock_guard lock(mutex_);
@@ -70,7 +73,10 @@ class LogWriter {
     const std::lock_guard lock(mutex_);
     write_held_back(repeats_.drain());
     spdlog_.flush();
+    stderr_.flush(kStderrFlushWait);
+    report_dropped();
   }
+  void print(std::string_view text) { stderr_.write(text); }
   [[nodiscard]] bool enabled(Level level) const { return level >= level_.load(std::memory_order_relaxed); }
 
   void write(Level level, std::string_view connector, std::string_view message, bool masks = true) {
@@ -99,6 +105,10 @@ class LogWriter {
     const std::lock_guard lock(mutex_);
     return recent_.read(connector, after, limit);
   }
+  void forget_recent(const std::string& connector) {
+    const std::lock_guard lock(mutex_);
+    recent_.forget(connector);
+  }
 
  private:
   void write_held_back(const std::vector<RepeatFilter::Summary>& summaries) {
@@ -106,12 +116,23 @@ class LogWriter {
   }
   void write_line(std::string_view body, std::uint64_t repeated) {
     if (receiver_) return;
+    const std::string line = whole_line(body, repeated);
+    if (!is_daemon_) return spdlog_.log(spdlog::level::critical, spdlog::string_view_t(line.data(), line.size()));
+    report_dropped();
+    if (!stderr_.write(line + '\n')) ++dropped_;
+  }
+  void report_dropped() {
+    if (dropped_ == 0) return;
+    const std::string message = fmt::format("{} log lines were dropped because nothing read standard error", dropped_);
+    if (stderr_.write(whole_line(line_body(format_, Level::kWarn, {}, message), 0) + '\n')) dropped_ = 0;
+  }
+  [[nodiscard]] std::string whole_line(std::string_view body, std::uint64_t repeated) const {
     const std::string time = format_rfc3339(system_clock().wall());
     const bool json = format_ == Format::kJson;
     std::string line = json ? fmt::format(R"({{"time":"{}",{})", time, body) : fmt::format("{} {}", time, body);
     if (repeated > 0) line += json ? fmt::format(R"(,"repeated":{})", repeated) : fmt::format(" (repeated {} times more)", repeated);
     if (json) line += '}';
-    spdlog_.log(spdlog::level::critical, spdlog::string_view_t(line.data(), line.size()));
+    return line;
   }
 
   static spdlog::logger make_logger() {
@@ -128,7 +149,11 @@ class LogWriter {
   SecretMasker secrets_;
   RecentLog recent_;
   RepeatFilter repeats_{kRepeatWindow};
+  // A command waits for the reader of its standard error. The daemon must not, because every thread logs under mutex_.
+  bool is_daemon_ = false;
   spdlog::logger spdlog_ = make_logger();
+  StderrQueue stderr_;
+  std::uint64_t dropped_ = 0;
 };
 
 // Never destroyed: an abandoned plugin thread may log until the very end of the process.
@@ -166,12 +191,20 @@ std::vector<RecentLine> recent_lines(const std::string& connector, std::optional
   return log_writer().recent(connector, after, limit);
 }
 
+void forget_recent_lines(const std::string& connector) {
+  log_writer().forget_recent(connector);
+}
+
 void write_public(Level level, std::string_view message) {
   if (log_writer().enabled(level)) log_writer().write(level, {}, message, /*masks=*/false);
 }
 
 void write_at_any_level(std::string_view message) {
   log_writer().write_unmasked(message);
+}
+
+void print_to_stderr(std::string_view text) {
+  log_writer().print(text);
 }
 
 void divert(Receiver receiver) {

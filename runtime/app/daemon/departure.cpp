@@ -19,6 +19,7 @@
 #include <fmt/format.h>
 
 #include "core/base/assert.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/logging.hpp"
 
 #if defined(__has_feature)
@@ -72,7 +73,6 @@ void ring(int event) {
 void leave(ExitCode code, [[maybe_unused]] bool check_leaks) {
   logging::flush();
   std::fflush(stdout);
-  std::fflush(stderr);
 #ifdef SLUICE_LEAK_CHECK
   if (check_leaks) __lsan_do_leak_check();
 #endif
@@ -171,18 +171,18 @@ void Departure::guard(std::chrono::steady_clock::time_point deadline) {
     poll(watched.data(), watched.size(), static_cast<int>(std::clamp<std::int64_t>(left.count(), 0, 3'600'000)));
     if (watched[2].revents != 0) return;
     if (const auto error = take_fatal()) {
-      fmt::print(stderr, "sluice: {}\n", error->to_string());
+      logging::print_to_stderr(fmt::format("sluice: {}\n", error->to_string()));
       leave(ExitCode::kFatal, false);
     }
     // A service manager may signal both a copy and its child, to which the copy forwards the same request.
     const auto [signal, is_forwarded] = take_signal(signals_);
     if ((signal == SIGTERM || signal == SIGINT) && (is_forwarded == first_is_forwarded_ || std::exchange(has_duplicate, true))) {
-      fmt::print(stderr, "sluice: a second {}: exiting immediately, without draining\n", signal_name(signal));
+      logging::print_to_stderr(fmt::format("sluice: a second {}: exiting immediately, without draining\n", signal_name(signal)));
       leave(ExitCode::kFailure, false);
     }
     if (std::chrono::steady_clock::now() >= deadline) {
-      fmt::print(stderr, "sluice: the shutdown deadline has passed in step '{}': exiting; acknowledged records are in the log\n",
-                 step_.load());
+      logging::print_to_stderr(fmt::format(
+          "sluice: the shutdown deadline has passed in step '{}': exiting; acknowledged records are in the log\n", step_.load()));
       leave(ExitCode::kFailure, false);
     }
   }
