@@ -111,16 +111,18 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
 
 // Sinks name a table after its topic, so a source's only topic has the job's name, or its own in [sources.NAME].
 client::TopicName topic_of_job(const JobFile& job, const JobDeclaration& source) {
-  const bool is_reserved = job.name == "kafka" || job.name == "dlq";
-  const std::string stream = is_reserved ? job.name + "-job" : job.name;
+  const std::string stream = stream_of_job(job.name);
   if (job.ends.front().name != "source") return {stream, job.ends.front().name};
   return {stream, source.topics.empty() ? job.name : "records"};
 }
 
-// Kafka's retention would also delete undelivered events.
-bool may_limit_retention(const JobFile& job, const DaemonConfig& daemon) {
+json::object topic_defaults_of(const JobFile& job, const DaemonConfig& daemon) {
+  if (daemon.kafka) return {};  // Kafka's retention would also delete undelivered events
+  const auto options_in = [](const Tree* table) {
+    return table != nullptr && table->get<Tree::Table>() != nullptr ? tree_to_json(*table).as_object() : json::object();
+  };
   const Tree* const defaults = daemon.defaults != nullptr ? daemon.defaults->find("topic") : nullptr;
-  return !daemon.kafka && job.topic.find("retention") == nullptr && (defaults == nullptr || defaults->find("retention") == nullptr);
+  return job_topic_defaults(options_in(&job.topic), options_in(defaults), job.edition);
 }
 
 void add_topic_options(Tree& source, Tree options, std::vector<Finding>& findings) {
@@ -135,7 +137,7 @@ void add_topic_options(Tree& source, Tree options, std::vector<Finding>& finding
 std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
                                                   std::vector<Finding>& findings) {
   ExpandedJob out;
-  JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon), .owns_stream = true};
+  JobSpec spec{.unique_name = "sluice_" + job.name, .topic_defaults = topic_defaults_of(job, daemon), .owns_stream = true};
   for (const JobFile::End& end : job.ends) {
     const bool is_source = &end == &job.ends.front();
     const auto plugin =
@@ -195,6 +197,11 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
 }
 
 }  // namespace
+
+std::string stream_of_job(const std::string& name) {
+  const bool is_reserved = name == "kafka" || name == "dlq";
+  return is_reserved ? name + "-job" : name;
+}
 
 std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon) {
   std::set<WantedPlugin> wanted;

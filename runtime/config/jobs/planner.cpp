@@ -227,10 +227,7 @@ json::object starting_file(const JobMember& member, json::object stream, const s
 
 json::object starting_source_file(const JobSpec& job) {
   json::object stream{{"stream", job.topic.stream}, {"topic", job.topic.topic}};
-  if (job.limits_retention && (job.frees_events || job.source.declaration.produces == RecordKind::kChanges)) {
-    stream["retention"] = json::object{{"age", "1d"}, {"bytes", "64MiB"}};
-    stream["segment_bytes"] = "16MiB";
-  }
+  if (job.frees_events || job.source.declaration.produces == RecordKind::kChanges) merge_patch(stream, job.topic_defaults);
   return starting_file(job.source, std::move(stream), job.unique_name + job.source.unique_suffix);
 }
 

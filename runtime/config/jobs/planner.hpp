@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "runtime/config/jobs/declaration.hpp"
+#include "runtime/config/jobs/topic_defaults.hpp"
 
 namespace sluice::config {
 
@@ -27,10 +28,10 @@ struct JobSpec {
   JobMember source{};
   std::vector<JobMember> sinks{};  // at least one; the first one decides the layout of the source's records
   client::TopicName topic{};
-  std::string unique_name{};     // for what the job creates at a server, such as a replication slot
-  bool limits_retention = true;  // of change events that every sink has committed
-  bool owns_stream = false;      // no other job writes to it
-  bool frees_events = false;     // `limits_retention` covers every kind of record
+  std::string unique_name{};                                  // for what the job creates at a server, such as a replication slot
+  boost::json::object topic_defaults = job_topic_defaults();  // of a topic of change events
+  bool owns_stream = false;                                   // no other job writes to it
+  bool frees_events = false;                                  // `topic_defaults` cover every kind of record
 };
 
 inline constexpr std::string_view kLogOfRows =

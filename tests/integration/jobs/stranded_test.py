@@ -182,6 +182,24 @@ class Retention(Job):
         self.buffer(12, 'topic.segment_bytes = "1MiB"\ntopic.retention = { bytes = "1MiB", hard_bytes = "8MiB" }')
         wait_for(lambda: 0 < self.partitions()[0]["first_offset"] < 8, "the hard limit")
 
+    def test_retention_keys_replace_their_defaults_one_by_one(self):
+        day, hard = 86_400_000, 10 << 30
+        cases = {  # the job's edition and [topic], and [defaults.topic]: bytes, age, hard_bytes and segment_bytes
+            (4, 'retention.age = "7d"', ""): (64 * MIB, 7 * day, hard, 16 * MIB),
+            (4, 'retention.bytes = "1GiB"', 'retention.age = "2d"'): (1024 * MIB, 2 * day, hard, 256 * MIB),
+            (4, 'retention.hard_bytes = "8MiB"', ""): (8 * MIB, day, 8 * MIB, 2 * MIB),
+            (4, "", 'retention.hard_bytes = "10GiB"\nsegment_bytes = "1GiB"'): (64 * MIB, day, hard, 16 * MIB),
+            (4, "retention.wait_for_consumers = false", ""): (None, None, hard, 1024 * MIB),
+            (3, 'retention.age = "7d"', ""): (None, 7 * day, hard, 1024 * MIB),
+        }
+        for (edition, topic, defaults), expected in cases.items():
+            job = definition(top=f"[topic]\n{topic}", edition=edition)
+            with self.subTest(topic + defaults), Daemon(BUILD, {"job": job}, f"[defaults.topic]\n{defaults}") as daemon:
+                daemon.start()
+                wait_for(lambda: daemon.serving(["job_source"]), "the topic")
+                options = daemon.get("topics/job/job")["options"]
+                self.assertEqual((*map(options["retention"].get, ("bytes", "age_ms", "hard_bytes")), options["segment_bytes"]), expected)
+
     def test_an_older_edition_keeps_delivered_events(self):
         self.assertNotIn("retention", self.create(definition(edition=2)).cli("check", "--expand"))
 
