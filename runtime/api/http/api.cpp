@@ -9,6 +9,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/metrics/exposition.hpp"
+#include "runtime/api/metrics/process_metrics.hpp"
 
 namespace sluice::http {
 
@@ -18,8 +19,10 @@ namespace {
 
 Result<Response> ready_of_all(Api& api) {
   json::object out;
-  const bool started = api.started;
-  out["ready"] = started;
+  const bool stopping = api.stopping;
+  const bool ready = api.started && !stopping;
+  out["ready"] = ready;
+  if (stopping) out["reason"] = "the daemon is shutting down";
   json::array connectors;
   for (const auto& status : api.supervisor.glance()) {
     json::object row;
@@ -29,7 +32,7 @@ Result<Response> ready_of_all(Api& api) {
     connectors.push_back(std::move(row));
   }
   out["connectors"] = std::move(connectors);
-  return json_response(out, started ? 200 : 503);
+  return json_response(out, ready ? 200 : 503);
 }
 
 Result<Response> ready_of_one(Api& api, const Request& request) {
@@ -51,7 +54,8 @@ Result<Response> metrics_text(Api& api) {
                              .topics = std::move(topics).value_or(std::vector<client::TopicInfo>{}),
                              .log_warnings = api.store.monitor.log_warnings(),
                              .storage = api.store.monitor.storage_room()};
-  return Response{.content_type = std::string(metrics::kContentType), .body = metrics::expose(snapshot) + config_metrics(api)};
+  return Response{.content_type = std::string(metrics::kContentType),
+                  .body = metrics::expose(snapshot) + metrics::expose_process() + config_metrics(api)};
 }
 
 }  // namespace

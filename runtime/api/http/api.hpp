@@ -42,7 +42,11 @@ struct Api {
   std::function<pipeline::ReloadReport(bool dry_run)> reload;
   // Validates the connector's plugin, then restarts the connector.
   std::function<Result<void>(const std::string& key)> restart;
+  std::function<void()> on_purged{};  // a connector's positions were deleted
+  // Says if the daemon's own certificate has expired or is about to. May be empty.
+  std::function<std::optional<plugin::Condition>()> certificate_expiry{};
   std::atomic<bool> started = false;              // the connectors have been handed to the supervisor
+  std::atomic<bool> stopping = false;             // the daemon drains
   std::atomic<std::uint32_t> next_partition = 0;  // of produced records that name none and have no key
   RoutedTopics routed_topics{};
   std::mutex dead_letter_edits{};  // concurrent edits would fence each other

@@ -125,6 +125,17 @@ class ServiceStop(unittest.TestCase):
                 daemon.write("step.py", POSTING_STEP)
                 self.assert_stop_commits_the_batch(daemon, bodies, gate, number)
 
+    def test_a_draining_daemon_is_alive_and_not_ready(self):
+        url, bodies, gate = self.receiver()
+        daemon = self.job(job_section("sink", "http_sink", url=url)).start()
+        wait_for(lambda: bodies, "the first request")
+        daemon.process.send_signal(signal.SIGTERM)
+        wait_for(lambda: daemon.http("GET", "/ready")[0] == 503, "the end of readiness", 20)
+        self.assertIn("the daemon is shutting down", daemon.http("GET", "/ready")[2])
+        self.assertEqual(daemon.http("GET", "/health")[0], 200)
+        gate.set()
+        self.assertEqual(daemon.process.wait(90), 0, daemon.log())
+
     def test_the_daemon_ends_a_plugin_that_hangs(self):
         url, bodies, _ = self.receiver()
         daemon = self.job(job_section("sink", "poster", url=url), 'shutdown_deadline = "2s"').start()
