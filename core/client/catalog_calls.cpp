@@ -209,6 +209,11 @@ Result<TopicInfo> Client::purge_topic(const TopicName& name) {
   return describe_topic(name);
 }
 
+Result<std::uint64_t> Client::free_delivered(PartitionRef partition, Offset limit) {
+  return Answer<std::uint64_t>::wait(kOperationDeadline,
+                                     [&](auto done) { impl_->node.free_delivered(partition.group, limit, std::move(done)); });
+}
+
 Result<TopicInfo> Client::describe_topic(const TopicName& name) {
   SLUICE_TRY(const metadata::Topic topic, Answer<metadata::Topic>::wait(kOperationDeadline, [&](auto done) {
                impl_->node.inspect_catalog([name, done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {

@@ -44,6 +44,9 @@ class Client {
   // Each partition is purged durably or not at all, also by a crash; if it fails for one, others may be purged: call it again. Nothing is
   // purged while a partition is not served: its error.
   [[nodiscard]] Result<TopicInfo> purge_topic(const TopicName& name);
+  // Starts to delete the records below `limit` that every consumer has committed, whatever retention would keep, and returns the bytes that
+  // this frees. Only the partition's primary does so; other nodes return 0.
+  [[nodiscard]] Result<std::uint64_t> free_delivered(PartitionRef partition, Offset limit);
   [[nodiscard]] Result<TopicInfo> describe_topic(const TopicName& name);
   // Includes the topics of metadata::kInternalStream.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics();

@@ -134,6 +134,8 @@ class Node {
   // Also sets the watcher if `from` is the end of the partition.
   void watch_as_leader(GroupId group, std::optional<View> view, Offset from, partition::Isolation isolation,
                        std::weak_ptr<const Watcher> watcher, Completion<OffsetBounds> done);
+  // See PartitionHost::free_delivered(). It is not forwarded either.
+  void free_delivered(GroupId group, Offset limit, Completion<std::uint64_t> done);
   [[nodiscard]] Result<Leadership> leadership(GroupId group) const;
   // Served or not.
   [[nodiscard]] bool has_partition(GroupId group) const;

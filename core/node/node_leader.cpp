@@ -64,6 +64,13 @@ void Node::watch_as_leader(GroupId group, std::optional<View> view, Offset from,
   });
 }
 
+void Node::free_delivered(GroupId group, Offset limit, Completion<std::uint64_t> done) {
+  impl_->with_partition(group, std::move(done), [limit](PartitionAccess access, auto then) {
+    const auto host = access.as_leader(std::nullopt, false);
+    then(Result<std::uint64_t>(host ? (*host)->free_delivered(limit) : 0));
+  });
+}
+
 Result<Leadership> Node::leadership(GroupId group) const {
   const std::shared_lock lock(impl_->groups_mutex);
   SLUICE_TRY(const SlotPtr slot, impl_->find_slot(group, lock));

@@ -23,11 +23,6 @@ data:
     # A topic that a client creates has no size limit.
     auto_create_topics = false
 
-    # The volume below fits 8 partitions with these limits.
-    [defaults.topic]
-    retention.hard_bytes = "10GiB"
-    segment_bytes = "1GiB"
-
     # To encrypt stored secrets, put the key into the entry `key` of a Secret sluice-key-file before the first start, and enable
     # these two lines.
     # [secrets]
@@ -217,5 +212,5 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          # 8 partitions * (10 GiB + 1 GiB) = 88 GiB. The rest is for dead letters, indexes and the file system.
+          # It holds the backlog during an outage. When it is nearly full, the job that holds the most is paused.
           requests: {storage: 100Gi}

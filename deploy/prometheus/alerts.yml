@@ -61,6 +61,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not run the configuration on its disk. Run `sluice reload --dry-run`."
 
+      - alert: SluiceCertificateExpiring
+        expr: sluice_certificate_expiring > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires soon, or has expired. Run `sluice status`."
+
       # Connectors that an operator has paused or disabled, or that do not run because of a node outage.
       - record: sluice:connector_silenced
         expr: |
@@ -78,11 +85,35 @@ groups:
         annotations:
           summary: "Connector {{ $labels.connector }} has failed. Run `sluice why {{ $labels.connector }}`."
 
+      - alert: SluiceJobFillsDisk
+        expr: |
+          sum without (code, severity) (sluice_connector_conditions{code="pipeline.disk_budget"}) > 0
+          unless on (instance, connector) sluice:connector_silenced
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Source {{ $labels.connector }} is paused because its job fills the disk. Run `sluice why {{ $labels.connector }}`."
+
+      # A connector's resources need attention during a pause too.
+      - alert: SluiceResourceFailed
+        expr: sum without (severity) (sluice_connector_resource_conditions{severity="error"}) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Connector {{ $labels.connector }} reports {{ $labels.code }}. Run `sluice why {{ $labels.connector }}`."
+
+      - alert: SluiceResourceWarning
+        expr: sum without (severity) (sluice_connector_resource_conditions{severity="warning"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connector {{ $labels.connector }} reports {{ $labels.code }}. Run `sluice why {{ $labels.connector }}`."
+
       - alert: SluiceConnectorFailing
         expr: |
           sum without (health) (sluice_connector_health{health="failing"}) > 0
           unless on (instance, connector) sluice:connector_silenced
-          unless on (instance, connector) ALERTS{alertstate="firing", alertname="SluiceConnectorFailed"}
+          unless on (instance, connector) ALERTS{alertstate="firing", alertname=~"SluiceConnectorFailed|SluiceJobFillsDisk|SluiceResourceFailed"}
         for: 3m
         labels: {severity: critical}
         annotations:
@@ -92,7 +123,8 @@ groups:
       - record: sluice:connector_reported
         expr: |
           max by (instance, connector) (
-            sluice:connector_silenced or ALERTS{alertstate="firing", alertname=~"SluiceConnectorFailed|SluiceConnectorFailing"}
+            sluice:connector_silenced
+            or ALERTS{alertstate="firing", alertname=~"SluiceConnectorFailed|SluiceJobFillsDisk|SluiceResourceFailed|SluiceConnectorFailing"}
           )
 
       # It includes `failing`, so that a connector that alternates between the two values raises an alert.
@@ -104,6 +136,12 @@ groups:
             sluice_connector_config_rejected > 0
             and on (instance) ALERTS{alertstate="firing", alertname="SluiceConfigRejected"}
             unless on (instance, connector) sluice_connector_conditions{severity="warning"}
+          )
+          unless on (instance, connector) (
+            ALERTS{alertstate="firing", alertname="SluiceResourceWarning"}
+            unless on (instance, connector) (
+              sluice_connector_conditions{severity="warning"} unless on (instance, connector, code) sluice_connector_resource_conditions
+            )
           )
         for: 10m
         labels: {severity: warning}

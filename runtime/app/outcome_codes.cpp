@@ -105,12 +105,30 @@ std::span<const ErrorInfo> outcome_codes() {
        "author."},
       {"pipeline.positions_need_order", kInvalidInput,
        "The sink stores one offset per partition and needs records in order. Set ordering = \"partition\"."},
+      {"pipeline.disk_budget", kRetry,
+       "The source is paused because the disk is nearly full, and its job holds more of it than is left for the others. Delivered records "
+       "were freed first, and no undelivered record is deleted. Fix the job's sink, purge its dead letters, lower its retention, or add "
+       "disk space. The source then resumes by itself."},
       {"pipeline.sink_behind", kRetry,
        "The source is paused because a sink's backlog has reached retention.hard_bytes. It resumes below three quarters of that. Fix the "
        "sink, "
        "or purge it if it will not return. `sluice topic retention` allows a larger backlog with --hard-bytes, or gives up the oldest "
        "records with --wait-for-consumers false. A partition can exceed the limit by an eighth, two batches and one segment, and its other "
        "writers are not paused."},
+      {"pipeline.stalled", kRetry,
+       "A call of the plugin made no progress, so the daemon cancelled it and reopened the connector. The limit is 5 minutes, ten times "
+       "`stall_after` or twice the plugin's `timeout`, whichever is longest. It doubles each time."},
+      {"pipeline.long_call", kRetry,
+       "The connector waits for a server that is still working, so the daemon does not reopen it. If this lasts, look for locks on the "
+       "server."},
+      {"pipeline.check_failed", kRetry,
+       "The periodic check of the connector's resources failed, so its conditions and gauges may be outdated. The daemon repeats it."},
+      {"tls.certificate_expiring", kInvalidInput,
+       "A certificate expires within 30 days, or within a quarter of its lifetime if that is shorter. Replace the file, and the daemon "
+       "loads it. If the job file has also changed, run `sluice reload`. A bundle of CAs expires with its last certificate."},
+      {"tls.certificate_expired", kInvalidInput,
+       "A certificate has expired, so TLS handshakes fail. Replace the file, and the daemon loads it. If the job file has also changed, "
+       "run `sluice reload`."},
       {"pipeline.step_failures_ignored", kInvalidInput,
        "A transform failed on some records and passed or dropped them, as its `on_error` says. The message has the last error."},
       {"pipeline.topic_mismatch", kInvalidInput,

@@ -34,6 +34,11 @@ enum class Input : std::uint8_t {
 
 // The condition of a source that waits for a sink.
 inline constexpr std::string_view kSinkBehindCode = "pipeline.sink_behind";
+// The condition of a source that waits because its job holds too much of a nearly full disk.
+inline constexpr std::string_view kDiskBudgetCode = "pipeline.disk_budget";
+[[nodiscard]] inline bool holds_source_back(const plugin::Condition& condition) {
+  return condition.code == kSinkBehindCode || condition.code == kDiskBudgetCode;
+}
 
 // The last thing that went wrong, as the plugin or the host said it; secrets masked, valid UTF-8, bounded.
 struct Problem {
@@ -131,6 +136,7 @@ struct ConnectorStatus {
   Input input = Input::kUnknown;                // sources
   bool recovery_is_overdue = false;             // the connector has not run steadily for `stall_after`, and is not paused
   StageHistograms latencies{};
+  std::vector<plugin::Condition> resource_conditions{};  // those of `conditions` that a periodic check has found
 };
 
 }  // namespace sluice::pipeline

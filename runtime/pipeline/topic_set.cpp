@@ -95,23 +95,28 @@ Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, co
   return names;
 }
 
+Result<bool> is_source_topic(const store::Store& store, const config::ConnectorConfig& config, const client::TopicInfo& topic) {
+  if (names_topic(config, topic.name)) return true;
+  // The copy of a Kafka topic with a dot in its name is in another stream.
+  const auto reaches = [&](const config::StreamConfig& stream) {
+    return stream.name.stream == topic.name.stream ||
+           (stream.name.stream == metadata::kKafkaStream && topic.name.stream != kDeadLetterStream);
+  };
+  if (std::ranges::none_of(config.streams, reaches)) return false;
+  for (const client::PartitionInfo& partition : topic.partitions) {
+    if (partition.refused) continue;
+    SLUICE_TRY(const auto sources, store.states.sources(partition.ref, config.key));
+    if (!sources.empty()) return true;
+  }
+  return false;
+}
+
 Result<std::vector<client::TopicName>> source_topics(const store::Store& store, const config::ConnectorConfig& config) {
   std::vector<client::TopicName> names = named_topics(config);
   SLUICE_TRY(const auto topics, store.topics.list_topics());
   for (const client::TopicInfo& topic : topics) {
-    // The copy of a Kafka topic with a dot in its name is in another stream.
-    const auto reaches = [&](const config::StreamConfig& stream) {
-      return stream.name.stream == topic.name.stream ||
-             (stream.name.stream == metadata::kKafkaStream && topic.name.stream != kDeadLetterStream);
-    };
-    if (names_topic(config, topic.name) || std::ranges::none_of(config.streams, reaches)) continue;
-    for (const client::PartitionInfo& partition : topic.partitions) {
-      if (partition.refused) continue;
-      SLUICE_TRY(const auto sources, store.states.sources(partition.ref, config.key));
-      if (sources.empty()) continue;
-      names.push_back(topic.name);
-      break;
-    }
+    SLUICE_TRY(const bool is_written, is_source_topic(store, config, topic));
+    if (is_written && !names_topic(config, topic.name)) names.push_back(topic.name);
   }
   return names;
 }

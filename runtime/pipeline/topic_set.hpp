@@ -37,6 +37,10 @@ struct KnownSink {
 // The named topics, followed by those that match a pattern.
 [[nodiscard]] Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config);
 
+// Whether the source names the topic, or has routed records to it.
+[[nodiscard]] Result<bool> is_source_topic(const store::Store& store, const config::ConnectorConfig& config,
+                                           const client::TopicInfo& topic);
+
 // The named topics, followed by the others of their streams that the source has written to.
 [[nodiscard]] Result<std::vector<client::TopicName>> source_topics(const store::Store& store, const config::ConnectorConfig& config);
 

@@ -48,6 +48,7 @@ inline constexpr std::chrono::seconds kPausedWait{5};  // nothing happens on its
 
 class ConditionStore;
 class DeadLetterWriter;
+class DiskBudget;
 class OutcomeWindow;
 class RecordTransformer;
 class SecretStore;
@@ -82,8 +83,10 @@ struct WorkerContext {
   bool is_one_off = false;                                // the daemon exits once its sources have finished
   bool sources_wait = false;                              // for slow sinks, even without `can_wait`
   const std::atomic<bool>* input_has_ended = nullptr;     // of a one-off job: sinks flush without waiting for more records
+  bool is_first_session = true;                           // of this instance, since the connector was defined
   config::SecretKeys secret_keys{};
-  bool serves_kafka = false;  // the daemon has a Kafka listener
+  bool serves_kafka = false;          // the daemon has a Kafka listener
+  DiskBudget* disk_budget = nullptr;  // null: sources do not wait for disk space
 };
 
 // All instances together keep to the limit, but each may do something.

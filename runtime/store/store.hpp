@@ -38,6 +38,8 @@ class TopicAdmin {
                                                                   const client::TopicOptions& base);
   // Removes all records. Offsets are not reused.
   [[nodiscard]] virtual Result<client::TopicInfo> purge_topic(const client::TopicName& name) = 0;
+  // As client::Client::free_delivered(). The default frees nothing.
+  [[nodiscard]] virtual Result<std::uint64_t> free_delivered(PartitionRef /*partition*/, Offset /*limit*/) { return 0; }
   // Errors: kTopicNotFound.
   [[nodiscard]] virtual Result<client::TopicInfo> describe_topic(const client::TopicName& name) = 0;
   [[nodiscard]] virtual Result<std::vector<client::TopicInfo>> list_topics() = 0;

@@ -7,7 +7,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from tests.packaging.manifests import CLUSTER, PARTITIONS, SINGLE_NODE, SOURCE, size_of
+from tests.packaging.manifests import CLUSTER, SINGLE_NODE, SOURCE
 
 VALIDATOR = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kubernetes-validate/bin/kubernetes-validate"
 MANIFESTS = (CLUSTER, SINGLE_NODE)
@@ -41,12 +41,9 @@ class Kubernetes(unittest.TestCase):
                 self.assertEqual(spec["selector"], manifest.spec["template"]["metadata"]["labels"])
             self.assertEqual(manifest.services[manifest.spec["serviceName"]]["spec"]["clusterIP"], "None")
 
-    def test_the_volume_fits_the_retention(self):
+    def test_jobs_keep_their_own_retention(self):
         for manifest in MANIFESTS:
-            topic = manifest.config["defaults"]["topic"]
-            needed = PARTITIONS * (size_of(topic["retention"]["hard_bytes"]) + size_of(topic["segment_bytes"]))
-            self.assertLessEqual(needed, 0.9 * size_of(manifest.volume))
-            self.assertIn(f"= {needed >> 30} GiB", manifest.path.read_text())
+            self.assertNotIn("defaults", manifest.config)
 
     def test_both_forms_have_the_same_mounts_and_restrictions(self):
         for key in ("volumes", "securityContext"):

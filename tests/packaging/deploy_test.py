@@ -10,7 +10,7 @@ import time
 
 import yaml
 
-from tests.packaging.manifests import CLUSTER, PARTITIONS, SINGLE_NODE, size_of
+from tests.packaging.manifests import CLUSTER, SINGLE_NODE, size_of
 from tests.packaging.private_root import BUILD, SOURCE, PrivateRootTest, connector, main
 from tests.support.certificates import write_certificate
 
@@ -119,17 +119,18 @@ class SingleNode(Pods):
         self.start_pod("sluice-0")
         self.wait_for(lambda: self.attempt(f"curl --fail http://127.0.0.1:8088/ --data hello -H 'Authorization: {HOOK_SECRET}'").returncode == 0)
 
-    def test_the_volume_holds_its_partitions_at_their_limit(self):
-        """Every size is divided by 1024. The source writes twice the volume, so it finishes only if retention frees enough space."""
+    def test_a_source_is_paused_before_it_fills_the_volume(self):
+        """The volume is divided by 1024. The source has twice as much to write."""
         volume = size_of(SINGLE_NODE.volume) // 1024
         count = 2 * volume // 8192
         source = connector("fill", "random_source", f'count = {count}\nrate = 0\npayload_min = "8KiB"\npayload_max = "8KiB"')
-        source = "batching.max_records = 16\n" + source.replace("[plugin_config]", f'partitions = {PARTITIONS}\ncompression = "none"\n[plugin_config]')
-        self.deploy(SINGLE_NODE, {"fill.toml": source}, SINGLE_NODE.config_text.replace('GiB"', 'MiB"'))
+        source = "batching.max_records = 16\n" + source.replace("[plugin_config]", 'partitions = 8\ncompression = "none"\n[plugin_config]')
+        self.deploy(SINGLE_NODE, {"fill.toml": source}, SINGLE_NODE.config_text)
         self.shell(f"mkdir /run/sluice-0; mount -t tmpfs -o size={volume} tmpfs /run/sluice-0")
         self.start_pod("sluice-0")
-        self.wait_for(lambda: f'outcome="appended"}} {count}\n' in self.get("sluice-0", "/metrics").stdout)
-        self.assertGreater(int(self.shell("du --summarize --block-size=1 /run/sluice-0").split()[0]), volume * 2 // 3)
+        self.wait_for(lambda: 'code="pipeline.disk_budget"' in self.get("sluice-0", "/metrics").stdout)
+        self.assertIn("\nsluice_storage_low 0\n", self.get("sluice-0", "/metrics").stdout)
+        self.assertGreater(int(self.shell("du --summarize --block-size=1 /run/sluice-0").split()[0]), volume // 2)
 
 
 class ThreeNodes(Pods):
@@ -148,7 +149,8 @@ class ThreeNodes(Pods):
         self.wait_for(lambda: 'group="readers"' in self.metrics())
         exported = {"sluice_backend_up": {("instance", "")}}  # only on the Kafka back end, where Compat.kafka_surface checks it
         # This job has no conditions and no tables. Prometheus.connectors queries both metrics.
-        exported["sluice_connector_conditions"] = {("instance", ""), ("connector", ""), ("code", ""), ("severity", "warning")}
+        exported["sluice_connector_conditions"] = {("instance", ""), ("connector", ""), ("code", "pipeline.disk_budget"), ("severity", "warning")}
+        exported["sluice_connector_resource_conditions"] = {*exported["sluice_connector_conditions"], ("severity", "error")}
         exported["sluice_connector_tables"] = {("instance", ""), ("connector", ""), ("state", "")}
         for name, labels in re.findall(r"(?m)^(sluice_\w+)(\{.*\})?", self.metrics()):
             exported.setdefault(name, {("instance", "")}).update(re.findall(r'(\w+)="(.*?)"', labels))

@@ -7,7 +7,6 @@ from pathlib import Path
 import yaml
 
 SOURCE = Path(__file__).resolve().parents[2]
-PARTITIONS = 8  # the number that the volumes are sized for
 
 
 def size_of(text: str) -> int:

@@ -145,6 +145,8 @@ class PartitionHost final : public StateMachine {
   // Everything appended so far goes, whatever retention and consumers say; offsets go on. A trim at the head that begins a segment: once
   // `done` is answered no read sees what was there, also after a crash, and its segments go behind the checkpoint that follows.
   void purge(Completion<PartitionView> done) { purge(std::move(done), clock_.monotonic()); }
+  // Starts the trim of judge_delivered(), and returns the bytes that it will free. Does nothing on a backup, or during another trim.
+  [[nodiscard]] std::uint64_t free_delivered(Offset limit);
   // True while a trim of this replica is under way. The log may then use the reserve, because the trim frees space.
   [[nodiscard]] bool awaits_trim() const { return trimming_ || purges_ != 0; }
   void read(const ReadRequest& request, Completion<ReadOutcome> done);

@@ -187,6 +187,20 @@ void PartitionHost::trim(const RetentionVerdict& verdict) {
   }
 }
 
+std::uint64_t PartitionHost::free_delivered(Offset limit) {
+  if (trimming_ || compactor_->is_running() || group_.closing() || group_.fenced() || !group_.leads()) return 0;
+  // Without a consumer, nothing has been delivered.
+  if (options_.topic.cleanup != metadata::Cleanup::kDelete || state_.consumers().empty()) return 0;
+  if (state_.prefix().end > state_.floor_offset()) return 0;  // of a topic that was compacted earlier
+  const Retained stored = retained(clock_.wall());
+  const RetentionVerdict verdict = judge_delivered(stored, limit);
+  if (verdict.floor <= stored.floor || unblock_log()) return 0;
+  std::uint64_t freed = 0;
+  for (const log::EntryLog::SegmentInfo& segment : stored.whole) freed += segment.next_offset <= verdict.floor ? segment.bytes : 0;
+  trim(verdict);
+  return verdict.roll && verdict.floor == stored.next ? stored.size_bytes : freed;
+}
+
 void PartitionHost::purge(Completion<PartitionView> done, Clock::Monotonic asked_at) {
   if (auto leads = check_leads(); !leads) return done(fail(std::move(leads).error()));
   if (clock_.monotonic() - asked_at < kPurgePatience && unblock_log()) {

@@ -62,6 +62,20 @@ RetentionVerdict judge_retention(const metadata::RetentionOptions& options, cons
   return verdict;
 }
 
+RetentionVerdict judge_delivered(const Retained& partition, Offset limit) {
+  constexpr std::uint64_t kRollBytesMin = 256U << 10;
+  const Offset delivered = std::min({limit, partition.unread, partition.held.value_or(limit)});
+  RetentionVerdict verdict{.floor = partition.floor};
+  std::uint64_t active_bytes = partition.size_bytes;
+  for (const log::EntryLog::SegmentInfo& segment : partition.whole) {
+    if (segment.next_offset > delivered) return verdict;
+    verdict.floor = std::max(verdict.floor, segment.next_offset);
+    active_bytes -= std::min(active_bytes, segment.bytes);
+  }
+  if (delivered <= verdict.floor || active_bytes < kRollBytesMin) return verdict;
+  return {.floor = delivered, .roll = true};
+}
+
 std::map<std::string, Offset> held_offsets(const partition::PartitionState& state) {
   std::map<std::string, Offset> held;
   for (const auto& [name, source] : state.sources()) {

@@ -45,6 +45,10 @@ struct RetentionVerdict {
 // and beyond hard_bytes all the same, unless that consumer has a hold. Pure.
 [[nodiscard]] RetentionVerdict judge_retention(const metadata::RetentionOptions& options, const Retained& partition, TimestampUs now);
 
+// What can go early because the disk is short: the records below `limit` that every consumer has committed. The active segment is rolled
+// if it has such records, unless it is too small to be worth a new file. Pure.
+[[nodiscard]] RetentionVerdict judge_delivered(const Retained& partition, Offset limit);
+
 // The first offset that each group with a retention hold has not committed.
 [[nodiscard]] std::map<std::string, Offset> held_offsets(const partition::PartitionState& state);
 

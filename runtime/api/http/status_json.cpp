@@ -346,11 +346,14 @@ json::object why_json(const ConnectorStatus& status, TimestampUs now) {
   // The last error may be long over; what to do about it is of interest while it holds the connector back.
   const bool held = status.state == State::kRetrying || status.state == State::kConnecting || status.state == State::kStalled ||
                     status.state == State::kError;
-  const bool waits_for_sink =
-      status.state == State::kStalled && std::ranges::count(status.conditions, pipeline::kSinkBehindCode, &plugin::Condition::code) > 0;
+  const auto waits_with = [&](std::string_view code) {
+    return status.state == State::kStalled && std::ranges::count(status.conditions, code, &plugin::Condition::code) > 0;
+  };
+  const bool waits_for_sink = waits_with(pipeline::kSinkBehindCode);
   const bool mends = held && !waits_for_sink && status.last_error && !status.last_error->hint.empty();
   std::string hint = mends ? status.last_error->hint : std::string(hint_for(status));
   if (const auto place = hint.find("KEY"); !mends && place != std::string::npos) hint.replace(place, 3, status.key);
+  if (waits_with(pipeline::kDiskBudgetCode)) hint = "The source resumes when its job holds less of the disk, or the disk has more space.";
   out["hint"] = waits_for_sink ? "The source resumes when the sink has caught up. No records are lost in the meantime." : hint;
   out["state_seconds"] = static_cast<double>(std::max<std::int64_t>(now.value() - status.since.value(), 0)) / 1e6;
   return out;

@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +22,8 @@
 #include <fmt/format.h>
 
 #include <csignal>
+#include "core/node/cluster/cluster.hpp"
+#include "core/node/node.hpp"
 #include "runtime/api/http/access/whoami.hpp"
 #include "runtime/api/http/api.hpp"
 #include "runtime/api/http/errc.hpp"
@@ -35,18 +36,21 @@
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/foreign_listener.hpp"
+#include "runtime/app/daemon/group_needs.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/job_set_backend.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
+#include "runtime/app/daemon/published_files.hpp"
 #include "runtime/app/daemon/reloader.hpp"
+#include "runtime/app/daemon/retirement/retirement_routes.hpp"
 #include "runtime/app/daemon/services.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/app/ends/mismatch_watch.hpp"
 #include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/app/version.hpp"
-#include "runtime/base/files.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/config/jobs/job_file.hpp"
@@ -55,6 +59,7 @@
 #include "runtime/config/loader.hpp"
 #include "runtime/definitions/provider.hpp"
 #include "runtime/definitions/reencryption.hpp"
+#include "runtime/pipeline/disk/disk_budget.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 
@@ -89,30 +94,16 @@ http::StartProgress seen(const node::RecoveryProgress& progress) {
           .bytes_checked = std::min<std::uint64_t>(progress.bytes_judged, bytes)};
 }
 
-// Files that say where this process is found, and go with it. Any thread.
-class PublishedFiles {
- public:
-  Result<void> publish(const fs::path& file, std::int64_t number) {
-    SLUICE_CHECK(files::write_atomically(file, fmt::format("{}\n", number)));
-    note(file);
-    return {};
+std::vector<std::uint64_t> free_bytes_of_peers(const node::Cluster* cluster) {
+  std::vector<std::uint64_t> free_bytes;
+  if (cluster == nullptr) return free_bytes;
+  const node::ClusterStatus status = cluster->status();
+  for (std::size_t i = 0; i < status.members.size(); ++i) {
+    const node::MemberStatus& member = status.members[i];
+    if (i != status.self && member.reachable && member.readings.free_bytes) free_bytes.push_back(*member.readings.free_bytes);
   }
-  // One that somebody else has made.
-  void note(const fs::path& file) {
-    const std::lock_guard lock(mutex_);
-    files_.push_back(file);
-  }
-  void remove() {
-    const std::lock_guard lock(mutex_);
-    std::error_code ignored;
-    for (const fs::path& file : files_) fs::remove(file, ignored);
-    files_.clear();
-  }
-
- private:
-  std::mutex mutex_;
-  std::vector<fs::path> files_;
-};
+  return free_bytes;
+}
 
 // Everything that runs, in the order of its making; it goes in the opposite order.
 class Daemon {
@@ -131,6 +122,7 @@ class Daemon {
     if (!opened) return fail(opened.error());
     store_ = opened->store;
     mismatches_.emplace(config_, *store_, end_reader_, options_.until_drained);
+    if (opened->log) make_disk_budget(opened->log->node);
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
     plugins_ = options_.plugins ? options_.plugins : make_plugin_catalog(config_, config_.data_dir / "plugins");
@@ -149,7 +141,8 @@ class Daemon {
                                                                              .input_has_ended = &input_has_ended_,
                                                                              .secret_keys = config_.secret_keys,
                                                                              .serves_kafka = config_.kafka_api.has_value(),
-                                                                             .log_of = connector_logs()});
+                                                                             .log_of = connector_logs(),
+                                                                             .disk_budget = disk_budget_.get()});
     services_.create({.config = config_,
                       .store = *store_,
                       .log = opened->log,
@@ -171,8 +164,11 @@ class Daemon {
                              .clock = system_clock(),
                              .random = system_random(),
                              .reload = [this](bool dry_run) { return reload(dry_run); },
-                             .restart = [this](const std::string& key) { return restart(key); }});
+                             .restart = [this](const std::string& key) { return restart(key); },
+                             .on_purged = [this] { reloader_->prepare_load(); },
+                             .certificate_expiry = [this] { return credentials_ ? credentials_->certificate_expiry() : std::nullopt; }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
+    add_retirement_routes(router, *api_, *removed_jobs_, *reloader_);
     backend_->add_routes(router);
     services_.add_routes(*api_, router);
     forwarder_ = placer_->forward_api(router, *store_);
@@ -181,6 +177,7 @@ class Daemon {
     if (options_.observer != nullptr) options_.observer->connect(router);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
+    if (disk_budget_ && config_.kafka_api) group_needs_.connect(router);
     server_->replace_routes(std::move(router));
     if (!options_.pid_file.empty()) SLUICE_CHECK(published_.publish(options_.pid_file, getpid()));
     // A plugin that hangs while it is inspected must not keep the daemon from hearing that it is to stop.
@@ -195,11 +192,13 @@ class Daemon {
   pipeline::StopReport drain(std::chrono::steady_clock::time_point deadline) {
     pipeline::StopReport report;
     leaving_ = true;
+    if (api_) api_->stopping = true;
     tell_service("STOPPING=1");
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
     services_.request_stop();
     if (mismatches_) mismatches_->request_stop();
+    if (disk_budget_) disk_budget_->request_stop();
     if (drain_watch_) drain_watch_->stop();
     if (options_.observer != nullptr) options_.observer->before_stop();
     if (placer_) placer_->request_stop();
@@ -214,6 +213,7 @@ class Daemon {
     if (provider_) provider_->stop();
     if (reloader_) reloader_->stop();
     departure_.set_step("services of the modules");
+    group_needs_.disconnect();
     services_.stop();
     departure_.set_step("http");
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
@@ -240,7 +240,9 @@ class Daemon {
     provider_.reset();
     definitions_.reset();
     reloader_.reset();
+    removed_jobs_.reset();
     upgrades_.reset();
+    if (disk_budget_) disk_budget_->join();
     if (placer_) placer_->join();  // its thread reads placer_ through the supervisor
     placer_.reset();
     supervisor_.reset();
@@ -275,6 +277,17 @@ class Daemon {
     if (placer_) placer_->amend(status);
     services_.amend(status);
     mismatches_->amend(status);
+  }
+
+  // A one-off job has the disk to itself, and must end when that is full.
+  void make_disk_budget(node::Node& node) {
+    if (options_.until_drained || options_.observer != nullptr) return;
+    disk_budget_ = std::make_unique<pipeline::DiskBudget>(
+        pipeline::DiskBudget::Options{.store = *store_,
+                                      .data_dir = config_.data_dir,
+                                      .peer_sinks = [this] { return placer_->peer_sinks(); },
+                                      .peer_free_bytes = [&node] { return free_bytes_of_peers(node.cluster()); },
+                                      .read_groups = [this] { return group_needs_.read(); }});
   }
 
   Result<void> make_backend() {
@@ -387,6 +400,7 @@ class Daemon {
     const CredentialReloader::Report access = credentials_->reload(dry_run);
     pipeline::ReloadReport report = reloader_->reload(dry_run);
     report.warnings.insert(report.warnings.end(), access.warnings.begin(), access.warnings.end());
+    std::ranges::move(removed_jobs_->warnings(report.changes), std::back_inserter(report.warnings));
     if (!access.error.empty()) report.changes.push_back({"[http]", pipeline::Change::Action::kRejected, access.error});
     return report;
   }
@@ -419,6 +433,10 @@ class Daemon {
   // Connectors come from files, the API and the provider.
   void make_connector_inputs() {
     upgrades_.emplace(config_, plugins_, *store_, *supervisor_);
+    removed_jobs_.emplace(RemovedJobs::Options{
+        .daemon = config_, .store = *store_, .plugins = plugins_, .job_set = job_set_, .has_peers = placer_->has_peers(), .loaded = [this] {
+          return reloader_->loaded();
+        }});
     const auto open_logs = [this](config::ConnectorSet& set) {
       if (job_set_ != nullptr) job_set_->open_jobs(set);
     };
@@ -429,7 +447,9 @@ class Daemon {
                                    .topics = store_->topics,
                                    .shared_store = placer_->has_peers(),
                                    .apply = [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); },
-                                   .open_logs = open_logs});
+                                   .open_logs = open_logs,
+                                   .before_load = [this] { removed_jobs_->note_purged_jobs(); },
+                                   .supervisor = *supervisor_});
     definitions_ = std::make_unique<definitions::Service>(
         definitions::Service::Options{.store = store_->definitions,
                                       .loader = *reloader_,
@@ -447,8 +467,10 @@ class Daemon {
       for (auto& connector : desired.connectors) connector.config.batching.flush_interval_is_default = false;
     }
     if (!dry_run && placer_->has_peers()) upgrades_->retain_libraries(desired);
+    if (disk_budget_ && !dry_run) disk_budget_->watch(desired);
     auto changes = placer_->apply(desired, dry_run);
     if (!dry_run) services_.watch(desired);
+    if (!dry_run && !leaving_) removed_jobs_->watch(desired);
     if (!dry_run) mismatches_->watch(desired);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     if (job_set_ != nullptr && !dry_run && !leaving_) job_set_->close_removed_jobs(desired, changes);
@@ -497,10 +519,13 @@ class Daemon {
   Services services_;
   EndReader end_reader_;
   std::optional<MismatchWatch> mismatches_;
+  GroupNeedsReader group_needs_;
+  std::unique_ptr<pipeline::DiskBudget> disk_budget_;  // null on the Kafka back end, and for a one-off job
   std::unique_ptr<pipeline::Supervisor> supervisor_;
   std::unique_ptr<placement::Placer> placer_;
   std::optional<DrainWatch> drain_watch_;
   std::optional<PluginUpgrades> upgrades_;
+  std::optional<RemovedJobs> removed_jobs_;
   std::unique_ptr<Reloader> reloader_;
   std::unique_ptr<definitions::Service> definitions_;
   std::unique_ptr<definitions::Provider> provider_;
@@ -519,7 +544,7 @@ class Daemon {
 
 [[noreturn]] void leave_fatal(const Error& error) {
   daemon_log().error("fatal: {}", error.to_string());
-  fmt::print(stderr, "sluice: acknowledged data cannot be kept durable: {}\n", error.to_string());
+  logging::print_to_stderr(fmt::format("sluice: acknowledged data cannot be kept durable: {}\n", error.to_string()));
   leave(ExitCode::kFatal, false);
 }
 
@@ -531,7 +556,8 @@ class Daemon {
   if (!report.abandoned.empty()) {
     const std::string names = fmt::format("{}", fmt::join(report.abandoned, ", "));
     daemon_log().error("exiting with abandoned connectors: {}", names);
-    fmt::print(stderr, "sluice: a call into {} never returned; it was abandoned, its undelivered records stay pending\n", names);
+    logging::print_to_stderr(
+        fmt::format("sluice: a call into {} never returned; it was abandoned, its undelivered records stay pending\n", names));
     leave(ExitCode::kAbandoned, false);
   }
   // The watch over the deadline has heard of it too; whichever comes first, the process leaves with the same code.

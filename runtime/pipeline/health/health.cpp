@@ -23,7 +23,7 @@ HealthReport stall_report(const ConnectorStatus& status) {
     if (partition.problem) return {Health::kFailing, partition.problem->code, partition.problem->text, partition.problem->hint};
   }
   for (const plugin::Condition& condition : status.conditions) {
-    if (condition.code == kSinkBehindCode) return {Health::kFailing, condition.code, condition.text, condition.hint};
+    if (holds_source_back(condition)) return {Health::kFailing, condition.code, condition.text, condition.hint};
   }
   if (status.last_error && status.last_error->at >= status.last_success_at) return with_last_error(Health::kFailing, status);
   return {.health = Health::kFailing, .text = "pending work has made no progress for `stall_after`"};

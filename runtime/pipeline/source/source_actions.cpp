@@ -9,13 +9,6 @@
 namespace sluice::pipeline {
 namespace {
 
-bool is_backlog_condition(const plugin::Condition& condition) {
-  return condition.code == kSinkBehindCode;
-}
-
-}  // namespace
-namespace {
-
 constexpr std::chrono::seconds kPromptPollsAfterAction{5};
 
 }  // namespace
@@ -65,12 +58,20 @@ void SourceWorker::pass_signals() {
   }
 }
 
-bool SourceWorker::sinks_are_behind() {
-  if (!backlog_ || !backlog_->check(now())) return false;
+std::vector<plugin::Condition> SourceWorker::reasons_to_wait() {
+  std::vector<plugin::Condition> reasons;
+  if (backlog_ && backlog_->check(now())) reasons = backlog_->conditions();
+  if (context_.disk_budget == nullptr) return reasons;
+  if (auto reason = context_.disk_budget->reason_to_wait(config().key)) reasons.push_back(*std::move(reason));
+  return reasons;
+}
+
+bool SourceWorker::must_wait() {
+  const std::vector<plugin::Condition> reasons = reasons_to_wait();
+  if (reasons.empty()) return false;
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
-    if (std::erase_if(status.conditions, is_backlog_condition) == 0)
-      log_.warn("{} [{}]", backlog_->conditions().front().text, kSinkBehindCode);
-    status.conditions.insert(status.conditions.end(), backlog_->conditions().begin(), backlog_->conditions().end());
+    if (std::erase_if(status.conditions, holds_source_back) == 0) log_.warn("{} [{}]", reasons.front().text, reasons.front().code);
+    status.conditions.insert(status.conditions.end(), reasons.begin(), reasons.end());
   });
   return true;
 }
@@ -79,17 +80,21 @@ void SourceWorker::hold_polls() {
   const auto show_blocked = [this](bool blocked) {
     context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
       tracker.set_blocked(blocked);
-      if (!blocked) std::erase_if(status.conditions, is_backlog_condition);
+      if (blocked) tracker.clear_retry();  // no attempt is due while the source waits
+      if (!blocked) std::erase_if(status.conditions, holds_source_back);
     });
   };
   while (!stopping() && !ending_) {
-    const bool behind = sinks_are_behind();
+    const bool behind = must_wait();
     const bool by_operator = paused();
     if (!behind && !by_operator) break;
     show_blocked(behind);
     context_.board->enter(by_operator ? StateTracker::Phase::kPaused : StateTracker::Phase::kRunning);
-    run_action(by_operator ? "is paused" : "is waiting for a sink that is too far behind");
-    if (actions_.empty()) wait(behind ? backlog_->next_check() : now() + kPausedWait);
+    const bool for_sink = backlog_ && !backlog_->conditions().empty();
+    const char* const waiting = for_sink ? "is waiting for a sink that is too far behind" : "is waiting for disk space";
+    run_action(by_operator ? "is paused" : waiting);
+    const Instant next_check = for_sink ? backlog_->next_check() : now() + kBacklogCheckInterval;
+    if (actions_.empty()) wait(behind ? next_check : now() + kPausedWait);
   }
   show_blocked(false);
 }

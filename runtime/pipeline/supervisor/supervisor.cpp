@@ -91,7 +91,7 @@ std::optional<plugin::Outcome> Supervisor::Impl::held_back(const config::Connect
                              config.key));
 }
 
-Supervisor::Supervisor(Options options) : impl_(std::make_unique<Impl>(std::move(options))) {
+Supervisor::Supervisor(Options options) : impl_(std::make_unique<Impl>(*this, std::move(options))) {
   SLUICE_ASSERT(impl_->options.store != nullptr, "a store is needed");
   SLUICE_ASSERT(impl_->options.load || impl_->options.plugins != nullptr, "a plugin catalog is needed");
 }
@@ -222,17 +222,20 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.input_has_ended = options.input_has_ended;
   context.secret_keys = options.secret_keys;
   context.serves_kafka = options.serves_kafka;
+  context.disk_budget = options.disk_budget;
   context.known_sinks = [this] { return known_sinks(); };
   const auto quarantine = held_back(config);
   if (quarantine) log.error("connector {} is not started: {}", config.key, quarantine->text);
   const Crew& crew = crews.try_emplace(config.key, context, paused, quarantine).first->second;
   for (const auto& runner : crew.runners()) runner->start();
+  monitor.add(crew, !plugins[config.key] || plugins[config.key]->runs_in_process());
   if (!watcher.joinable()) watcher = std::thread([this] { watch(); });
 }
 
 void Supervisor::Impl::forget(const std::string& key) {
   defined.erase(key);
   retiring.erase(key);
+  monitor.remove(key);
   crews.erase(key);
   plugins.erase(key);
   idle.erase(key);
@@ -297,6 +300,7 @@ ConnectorStatus Supervisor::Impl::snapshot(const Crew& crew) const {
   for (plugin::Condition& condition : status.conditions) {
     if (condition.code == "snapshot.restarted") warn_of_repeated_rows(crew.config(), condition);
   }
+  monitor.amend(status);
   if (options.amend_status) options.amend_status(status);
   return status;
 }
@@ -569,6 +573,7 @@ StopReport Supervisor::stop() {
     crews.reserve(impl.crews.size());
     for (const auto& [key, crew] : impl.crews) crews.push_back(crew);
   }
+  impl.monitor.stop();
   if (impl.watcher.joinable()) impl.watcher.join();
   const std::set<std::string> stuck = drain(crews, impl.options.shutdown_deadline, *impl.options.clock);
   for (const std::string& key : stuck) impl.log.error("{} was abandoned: a call into its plugin never returned", key);

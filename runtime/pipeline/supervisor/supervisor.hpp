@@ -115,6 +115,9 @@ class Supervisor {
     bool serves_kafka = false;  // the daemon has a Kafka listener
     // Replaces `store` and `cluster_id` for one connector's workers. Both stores must accept the same partition references.
     std::function<ConnectorLog(const std::string& key)> log_of{};
+    std::chrono::milliseconds monitor_every{5'000};      // how often ConnectorMonitor looks at each connector
+    std::chrono::milliseconds silent_call_max{300'000};  // see StallLimit
+    DiskBudget* disk_budget = nullptr;  // may be null; outlives the Supervisor
   };
 
   explicit Supervisor(Options options);

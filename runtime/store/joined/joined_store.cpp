@@ -70,6 +70,10 @@ class JoinedStore final : public TopicAdmin,
     SLUICE_TRY(const Log log, of_topic(name));
     return with_log_number(*log, log->store().topics.purge_topic(name));
   }
+  Result<std::uint64_t> free_delivered(PartitionRef partition, Offset limit) override {
+    SLUICE_TRY(const Log log, of_partition(partition));
+    return log->store().topics.free_delivered(within_log(partition), limit);
+  }
   Result<client::TopicInfo> describe_topic(const client::TopicName& name) override {
     SLUICE_TRY(const Log log, of_topic(name));
     return with_log_number(*log, log->store().topics.describe_topic(name));

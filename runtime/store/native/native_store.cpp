@@ -47,6 +47,7 @@ class NativeStore final : public TopicAdmin,
     SLUICE_CHECK(metadata::check_not_internal(name));
     return client_.purge_topic(name);
   }
+  Result<std::uint64_t> free_delivered(PartitionRef partition, Offset limit) override { return client_.free_delivered(partition, limit); }
   Result<client::TopicInfo> describe_topic(const client::TopicName& name) override {
     SLUICE_CHECK(metadata::check_not_internal(name));
     return client_.describe_topic(name);

@@ -88,6 +88,31 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'sluice_certificate_expiring{instance="good"}', values: '0x40'}
+      - {series: 'sluice_certificate_expiring{instance="bad"}', values: '1x40'}
+      - {series: 'sluice_connector_state{instance="bad",connector="a",state="paused"}', values: '1x40'}
+      - {series: 'sluice_connector_resource_conditions{instance="good",connector="a",code="i",severity="info"}', values: '1x40'}
+      - {series: 'sluice_connector_resource_conditions{instance="bad",connector="a",code="w",severity="warning"}', values: '1x40'}
+      - {series: 'sluice_connector_resource_conditions{instance="bad",connector="a",code="e",severity="error"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceCertificateExpiring
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "The TLS certificate of bad expires soon, or has expired. Run `sluice status`."}
+      - alertname: SluiceResourceWarning
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", code: "w", instance: "bad", severity: "warning"}
+            exp_annotations: {summary: "Connector a reports w. Run `sluice why a`."}
+      - alertname: SluiceResourceFailed
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {connector: "a", code: "e", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Connector a reports e. Run `sluice why a`."}
+
+  - interval: 1m
+    input_series:
       - {series: 'sluice_config_changed_files{instance="good"}', values: '1x5 0x75'}
       - {series: 'sluice_config_changed_files{instance="bad"}', values: '1x30 0x50'}
       - {series: 'sluice_config_restart_required{instance="good"}', values: '0x80'}
@@ -326,3 +351,14 @@ tests:
         exp_alerts:
           - exp_labels: {job: "sluice", severity: "critical"}
             exp_annotations: {summary: "The scrape job sluice has no targets."}
+
+  - interval: 1m
+    input_series:
+      - {series: 'sluice_connector_conditions{instance="good",connector="a",code="pipeline.disk_budget",severity="error"}', values: '1 stale'}
+      - {series: 'sluice_connector_conditions{instance="bad",connector="a",code="pipeline.disk_budget",severity="error"}', values: '1x40'}
+    alert_rule_test:
+      - alertname: SluiceJobFillsDisk
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {connector: "a", instance: "bad", severity: "critical"}
+            exp_annotations: {summary: "Source a is paused because its job fills the disk. Run `sluice why a`."}

@@ -40,6 +40,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="SluiceConnectorFailed"}', value: 1}
 
+  - name: A source that is paused because its job fills the disk
+    interval: 1m
+    input_series:
+      - {series: 'sluice_connector_state{instance="n1",connector="a",state="stalled"}', values: '1x80'}
+      - {series: 'sluice_connector_health{instance="n1",connector="a",health="failing"}', values: '1x80'}
+      - {series: 'sluice_connector_conditions{instance="n1",connector="a",code="pipeline.disk_budget",severity="error"}', values: '1x80'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 80m
+        exp_samples:
+          - {labels: '{alertname="SluiceJobFillsDisk"}', value: 1}
+
   - name: A long outage of the target
     interval: 1m
     input_series:

@@ -24,6 +24,14 @@ class Alerts(unittest.TestCase):
         (daemon.data / "other").unlink()
         prometheus.wait_for_alerts({"numbers": "healthy"})
 
+    def test_a_job_that_fills_the_disk_alerts_for_its_source(self):
+        source = connector("numbers", "random_source", "s/t", "batching.max_records = 4", 'rate = 0\npayload_min = "50KB"\npayload_max = "50KB"')
+        daemon = self.enterContext(Daemon(BUILD, {"numbers": source}))
+        mount_small_disk(self, daemon)
+        self.addCleanup(daemon.kill)
+        prometheus = start_server(self, Prometheus, daemon.start())
+        prometheus.wait_for_alerts({"numbers": "failing"}, ("SluiceJobFillsDisk", "numbers"))
+
 
 if __name__ == "__main__":
     main()

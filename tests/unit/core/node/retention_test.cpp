@@ -56,6 +56,24 @@ TEST(Retention, KeepsEverythingByDefault) {
   EXPECT_FALSE(verdict.look_again.has_value());
 }
 
+TEST(Retention, AShortDiskTakesOnlyWholeSegmentsThatEveryConsumerHasCommitted) {
+  EXPECT_EQ(judge_delivered(three_segments().read_up_to(25).partition, Offset(40)).floor, Offset(20));
+  EXPECT_EQ(judge_delivered(three_segments().partition, Offset(19)).floor, Offset(10));
+  World held = three_segments();
+  held.partition.held = Offset(9);
+  EXPECT_EQ(judge_delivered(held.partition, Offset(40)).floor, Offset(0));
+}
+
+TEST(Retention, AShortDiskRollsOnlyALargeActiveSegment) {
+  World world = three_segments().read_up_to(35);
+  EXPECT_FALSE(judge_delivered(world.partition, Offset(40)).roll);
+  world.partition.size_bytes += 1U << 20U;
+  const RetentionVerdict verdict = judge_delivered(world.partition, Offset(40));
+  EXPECT_TRUE(verdict.roll);
+  EXPECT_EQ(verdict.floor, Offset(35));
+  EXPECT_FALSE(judge_delivered(world.trimmed_to(35).partition, Offset(40)).roll);
+}
+
 TEST(Retention, BySizeTakesNoMoreSegmentsThanItNeeds) {
   EXPECT_EQ(three_segments().judge({.bytes = 400}).floor, Offset(0));
   EXPECT_EQ(three_segments().judge({.bytes = 399}).floor, Offset(10));
