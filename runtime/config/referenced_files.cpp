@@ -103,6 +103,11 @@ bool is_credential_file(const std::filesystem::path& file) {
   return std::ranges::count(kExtensions, extension) > 0 || std::ranges::count(kSshKeys, file.filename().string()) > 0;
 }
 
+bool holds_credential(const ReferencedFile& file) {
+  return file.setting == kSecretFileSetting || is_credential_file(file.path) ||
+         std::ranges::any_of(kCredentialKeyEndings, [&](const char* ending) { return file.setting.ends_with(ending); });
+}
+
 std::string file_version(const std::filesystem::path& file) {
   if (!is_readable_file(file)) return {};
   const auto contents = files::read(file);

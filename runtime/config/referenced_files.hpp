@@ -15,6 +15,9 @@ namespace sluice::config {
 // Whether the name is that of a certificate, a key, a keystore or a keytab.
 [[nodiscard]] bool is_credential_file(const std::filesystem::path& file);
 
+// Whether the file holds a secret, a certificate or a key, as opposed to a schema or a script.
+[[nodiscard]] bool holds_credential(const ReferencedFile& file);
+
 // A checksum of the contents, for use inside this process only. Empty unless `file` is a readable regular file.
 [[nodiscard]] std::string file_version(const std::filesystem::path& file);
 

@@ -28,6 +28,10 @@ class StateTracker {
     if (call_since_) alive_at_ = now;
   }
   void call_ends() { call_since_.reset(); }
+  // When the running call began, or last showed that it is alive. Nothing between calls.
+  [[nodiscard]] std::optional<Clock::Monotonic> call_silent_since() const {
+    return call_since_ && *call_since_ < alive_at_ ? alive_at_ : call_since_;
+  }
   // There is something to deliver (lag > 0), or there is nothing.
   void set_lagging(bool lagging, Clock::Monotonic now);
   // Something was acknowledged: a write, a commit, an append.

@@ -120,7 +120,7 @@ void Connection::start_watch(const ConnectionConfig& settings, const std::string
       .owner = fmt::format("{} {}", context_.connector_key(), server),
       .state_query = fmt::format(
           "SELECT IF(IS_USED_LOCK({0}) = {1}, (SELECT CASE WHEN command LIKE 'Binlog Dump%' THEN 'streaming' WHEN command = 'Sleep' "
-          "OR state IN ('Reading from net', 'Writing to net', 'Receiving from client', 'Sending to client') THEN 'idle' END "
+          "OR state IN ('Reading from net', 'Writing to net', 'Receiving from client', 'Sending to client') THEN 'idle' ELSE 'busy' END "
           "FROM information_schema.processlist WHERE id = {1}), 'gone') FROM DUAL WHERE {2} = {3}",
           lock, id, identity_expression(*this), literal(server)),
       .kill_statement = fmt::format("KILL {}", id)};

@@ -24,6 +24,10 @@ std::chrono::seconds clock_behind_records(const Api& api) {
   return std::chrono::duration_cast<std::chrono::seconds>(behind);
 }
 
+std::optional<plugin::Condition> own_certificate_expiry(const Api& api) {
+  return api.certificate_expiry ? api.certificate_expiry() : std::nullopt;
+}
+
 boost::json::array node_problems(const Api& api) {
   boost::json::array problems;
   const auto add = [&](const char* code, const std::string& text, const char* hint) {
@@ -37,6 +41,7 @@ boost::json::array node_problems(const Api& api) {
     add("log.clock_behind", fmt::format("The clock of this node is {} s behind its newest record", behind.count()),
         "The clock is wrong, or was wrong when the record was stored. Run `sluice doctor`.");
   }
+  if (const auto expiry = own_certificate_expiry(api)) add(expiry->code.c_str(), "On this node, " + expiry->text, expiry->hint.c_str());
   return problems;
 }
 
@@ -78,7 +83,8 @@ std::string config_metrics(const Api& api) {
   const auto loaded = api.definition_service.loaded();
   metrics::ConfigSnapshot snapshot{.last_reload_successful = loaded->is_valid,
                                    .changed_files = definitions::count_changed_files(*loaded),
-                                   .settings_needing_restart = loaded->settings_needing_restart};
+                                   .settings_needing_restart = loaded->settings_needing_restart,
+                                   .certificate_expires = own_certificate_expiry(api).has_value()};
   for (const auto& [key, entry] : loaded->entries) snapshot.rejected[entry.running_key] = !entry.rejected.empty();
   return metrics::expose_config(snapshot);
 }

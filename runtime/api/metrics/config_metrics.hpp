@@ -13,6 +13,7 @@ struct ConfigSnapshot {
   bool last_reload_successful = true;
   std::size_t changed_files = 0;
   std::size_t settings_needing_restart = 0;
+  bool certificate_expires = false;
 };
 
 [[nodiscard]] std::string expose_config(const ConfigSnapshot& snapshot);

@@ -128,6 +128,7 @@ void add_equal_times(Families& out, std::size_t family, const Labels& labels, co
 void expose_health(Families& out, const std::vector<ConnectorStatus>& connectors) {
   const auto health = out.gauge("sluice_connector_health", "1 for the connector's health, 0 for every other value.");
   const auto conditions = out.gauge("sluice_connector_conditions", "Current and lasting conditions, by code and severity.");
+  const auto resources = out.gauge("sluice_connector_resource_conditions", "The conditions that periodic checks have found.");
   const auto tables = out.gauge("sluice_connector_tables", "Tables that the connector reports, by state.");
   const auto equal =
       out.gauge("sluice_table_last_equal_timestamp_seconds", "When a mirrored table was last found equal to its source; 0 if never.");
@@ -138,6 +139,7 @@ void expose_health(Families& out, const std::vector<ConnectorStatus>& connectors
       out.add(health, with(labels, "health", std::string(pipeline::to_string(each))), current == each ? 1 : 0);
     }
     add_condition_counts(out, conditions, labels, connector.conditions);
+    add_condition_counts(out, resources, labels, connector.resource_conditions);
     add_table_counts(out, tables, labels, connector.tables);
     add_equal_times(out, equal, labels, connector.tables);
   }

@@ -90,7 +90,15 @@ Result<void> CredentialReloader::load_certificate() {
   const bool expired = current_.certificate->expired();
   logging::Logger().log(expired ? logging::Level::kWarn : logging::Level::kInfo, "loaded the TLS certificate {}, which {} at {}",
                         tls_files_->cert_file.string(), expired ? "expired" : "expires", current_.certificate->expiry());
+  auto life = pipeline::read_certificate_life(tls_files_->cert_file.string(), /*is_identity=*/true);
+  const std::lock_guard lock(life_mutex_);
+  certificate_life_ = std::move(life);
   return {};
+}
+
+std::optional<plugin::Condition> CredentialReloader::certificate_expiry() const {
+  const std::lock_guard lock(life_mutex_);
+  return certificate_life_ ? pipeline::expiry_condition(*certificate_life_, system_clock().wall()) : std::nullopt;
 }
 
 void CredentialReloader::request() {

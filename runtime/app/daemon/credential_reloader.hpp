@@ -12,6 +12,7 @@
 
 #include "runtime/api/http/access/credentials.hpp"
 #include "runtime/config/daemon_config.hpp"
+#include "runtime/pipeline/health/certificate_expiry.hpp"
 
 namespace sluice::app {
 
@@ -38,6 +39,8 @@ class CredentialReloader {
   Report reload(bool dry_run);
   // Reloads in the background.
   void request();
+  // Says if the certificate in use has expired or is about to. Does not wait for a reload.
+  [[nodiscard]] std::optional<plugin::Condition> certificate_expiry() const;
 
  private:
   Report reload_locked(bool dry_run);
@@ -51,6 +54,9 @@ class CredentialReloader {
   http::Credentials current_;
   std::optional<config::HttpTlsConfig> tls_files_;
   std::size_t tls_files_hash_ = 0;  // of their contents at the last attempt to load them
+
+  mutable std::mutex life_mutex_;
+  std::optional<pipeline::CertificateLife> certificate_life_;
 
   std::mutex request_mutex_;
   std::condition_variable_any request_made_;

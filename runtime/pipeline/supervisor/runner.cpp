@@ -66,6 +66,7 @@ void Runner::run_sessions() {
       } else {
         worker_ = std::make_shared<SourceWorker>(context_);
       }
+      context_.is_first_session = false;
       worker_->set_paused(paused_);
       worker = worker_;
     }
@@ -100,9 +101,11 @@ bool Runner::between_sessions(const Ending& ending, Instant session_began) {
     }
   }
   if (restart_) restart_retry_.succeeded();
+  // A session that ends only to take up other topics or partitions is no restart.
+  const bool is_restart = ending.failure.has_value() || restart_;
   if (!stop_)
-    context_.board->update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
-      ++status.restarts;
+    context_.board->update([is_restart](ConnectorStatus& status, StateTracker& tracker, Instant) {
+      if (is_restart) ++status.restarts;
       tracker.clear_retry();
     });
   return !stop_;
@@ -143,6 +146,24 @@ std::weak_ptr<Worker> Runner::request_restart(Instant deadline, std::shared_ptr<
 bool Runner::is_restarting() const {
   const std::lock_guard lock(mutex_);
   return restart_;
+}
+
+std::optional<Instant> Runner::call_silent_since() const {
+  std::optional<Instant> since;
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { since = tracker.call_silent_since(); });
+  return since;
+}
+
+bool Runner::interrupt(const plugin::Outcome& why) {
+  std::unique_lock lock(mutex_);
+  const std::shared_ptr<Worker> session = worker_;
+  if (!session || stop_ || restart_ || abandoned_) return false;
+  restart_ = true;
+  lock.unlock();
+  context_.board->report(why);
+  session->stop(context_.clock->monotonic() + context_.shutdown_deadline);
+  session->cancel();
+  return true;
 }
 
 void Runner::wait_restarted(Instant until) {

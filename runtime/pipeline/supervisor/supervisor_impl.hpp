@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "runtime/pipeline/sink/sink_lag.hpp"
+#include "runtime/pipeline/supervisor/connector_monitor.hpp"
 #include "runtime/pipeline/supervisor/connector_plugin.hpp"
 #include "runtime/pipeline/supervisor/crew.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
@@ -37,7 +38,7 @@ struct Supervisor::Impl {
     std::shared_ptr<plugin::LoadedPlugin> loaded;
   };
 
-  explicit Impl(Options given) : options(std::move(given)) {}
+  Impl(Supervisor& owner, Options given) : options(std::move(given)), monitor(owner, options) {}
 
   // How the plugin of this connector is had: in this process, or in one of its own. A null `source` reads the file.
   [[nodiscard]] LoadPlugin load_for(const config::ConnectorConfig& config, std::shared_ptr<ConnectorPlugin> source) const;
@@ -91,6 +92,7 @@ struct Supervisor::Impl {
   bool stopping = false;
   bool stopped = false;
   std::thread watcher;
+  ConnectorMonitor monitor;  // its mutex is taken after `mutex`
 };
 
 }  // namespace sluice::pipeline

@@ -16,6 +16,7 @@ from .pages import ChildRequest, Page, PageRequest, PageTokenExpired
 from .paging import PagedSource
 from .queues import QueueSource
 from .records import Assignment, Batch, Format, Partition, Record, SinkRecord
+from .resources import CHECK_RESOURCES, ResourceReport
 from .retries import RetryPolicy, check_connectivity, retry
 from .settings import Secret, Settings, Size, setting
 from .results import SourceWriter, WriteResult
@@ -41,4 +42,5 @@ __all__ = [
     "setting", "to_json",
     "ChildRequest", "PageRequest", "PageTokenExpired", "QueueSource", "fetch_numbered", "next_link", "page_url", "resolve_link",
     "BlockBatch", "BlockResult", "BlockRows",
+    "CHECK_RESOURCES", "ResourceReport",
 ]

@@ -59,6 +59,8 @@ void PipelineTest::start(std::vector<config::ConnectorConfig> connectors) {
                      .record = {.max_attempts = UINT32_MAX, .base_delay = Duration{5}, .max_delay = Duration{20}}};
   options.list_splits_every = list_splits_every_;
   options.forget_splits_after = forget_splits_after_;
+  options.monitor_every = monitor_every_;
+  options.silent_call_max = silent_call_max_;
   options.is_one_off = is_one_off_;
   options.input_has_ended = &input_has_ended_;
   supervisor_ = std::make_unique<Supervisor>(std::move(options));

@@ -74,6 +74,8 @@ class PipelineTest : public testing::Test {
   std::chrono::milliseconds shutdown_deadline_{5000};
   std::chrono::milliseconds list_splits_every_{20};
   std::chrono::milliseconds forget_splits_after_{kForgetSplitsAfter};
+  std::chrono::milliseconds monitor_every_{Supervisor::Options().monitor_every};
+  std::chrono::milliseconds silent_call_max_{Supervisor::Options().silent_call_max};
   bool is_one_off_ = false;
   std::atomic<bool> input_has_ended_ = false;
   std::unique_ptr<node::Node> node_;

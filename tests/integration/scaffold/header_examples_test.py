@@ -16,6 +16,7 @@ SURROUNDINGS = {
     "binding.hpp": "@",
     "binding_types.hpp": "enum class Mode { kRaw, kNdjson };\n@",
     "connector/codes.hpp": "}\n@\nnamespace {",  # its macro needs the global namespace
+    "connector/resource_check.hpp": "struct Config;\ndouble free_bytes(const Config&, sluice::Context&);\nstruct Acme {\n@};",
     "http_settings.hpp": "@\nvoid open(const AcmeConfig& config, sluice::Context& context) {\n@}",
     "json_document.hpp": "void bind(std::string_view, std::string_view);\nvoid write(const sluice::Record& record) {\n@}",
     "json_writer.hpp": "void write(std::string_view id) {\n@}",

@@ -29,13 +29,14 @@ SessionState ServerSession::state(const Query& query) const {
   const std::string word = query(state_query);
   if (word == "idle") return SessionState::kIdle;
   if (word == "streaming") return SessionState::kStreaming;
-  return word == "gone" ? SessionState::kGone : SessionState::kBusy;
+  if (word == "busy") return SessionState::kBusy;
+  return word == "gone" ? SessionState::kGone : SessionState::kUnknown;
 }
 
 bool ServerSession::end(const Query& query) const {
   const SessionState now = state(query);
   if (now == SessionState::kIdle || now == SessionState::kStreaming) query(kill_statement);
-  return now != SessionState::kBusy;
+  return now != SessionState::kBusy && now != SessionState::kUnknown;
 }
 
 std::uint64_t new_session_token() {

@@ -11,22 +11,23 @@ namespace sluice::sql {
 using Query = std::function<std::string(const std::string&)>;
 
 enum class SessionState : std::uint8_t {
-  kBusy,       // working, waiting for a lock, or unknown
+  kBusy,       // working, or waiting for a lock
   kIdle,       // waiting to read from its client or to write to it
   kStreaming,  // sending the server's log
   kGone,
+  kUnknown,
 };
 
 // The server's side of a connection. The session holds a lock with a random name, because its id can belong to another client after a
 // restart, on another server, or behind a pooler.
 struct ServerSession {
   std::string owner;        // the connector and the server
-  std::string state_query;  // returns "idle", "streaming", "gone" or anything else; on another server, none of these words
+  std::string state_query;  // returns "idle", "streaming", "gone" or "busy"; on another server, none of these words
   std::string kill_statement;
 
   bool operator==(const ServerSession&) const = default;
   [[nodiscard]] SessionState state(const Query& query) const;
-  // Kills the session unless it is busy, in which case it returns false.
+  // Kills the session unless it is busy or unknown, in which case it returns false.
   bool end(const Query& query) const;
 };
 

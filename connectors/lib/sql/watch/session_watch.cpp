@@ -22,6 +22,7 @@ using Clock = std::chrono::steady_clock;
 constexpr std::chrono::seconds kSampleInterval{5};
 constexpr int kSamplesPerProbe = 3;
 constexpr int kProbesPerStall = 2;
+constexpr int kSamplesPerLongCall = 12;
 constexpr std::chrono::minutes kRepeatWindow{5};
 
 // A proxy that has buffered a large statement for a slow link looks stalled. Each repetition doubles the time, so the statement ends.
@@ -100,6 +101,7 @@ void SessionWatch::run(const std::stop_token& stop) {
     } catch (const std::exception& error) {
       context_.log(LogLevel::kDebug, std::string("cannot inspect the session of a silent connection: ") + error.what());
     }
+    show_long_call(false);
   }
   if (has_stalled_) interrupt();
 }
@@ -110,7 +112,7 @@ void SessionWatch::follow_silence(std::uint64_t silent_at, const std::stop_token
   int probes = 0;
   for (int sample = 1; await_next_sample(stop) && activity() == silent_at; ++sample) {
     if (sample % kSamplesPerProbe != 0) continue;
-    const Query second = is_started_ ? probe(stop) : nullptr;
+    const Query second = is_started_ ? probe(stop, sample >= kSamplesPerLongCall) : nullptr;
     probes = is_started_ && !second ? 0 : probes + 1;
     if (probes < needed || activity() != silent_at) continue;
     if (second) StallHistory::of_process().add(connector, needed);
@@ -121,11 +123,25 @@ void SessionWatch::follow_silence(std::uint64_t silent_at, const std::stop_token
   }
 }
 
-Query SessionWatch::probe(const std::stop_token& stop) const {
+void SessionWatch::show_long_call(bool is_long) {
+  constexpr const char* kCode = "pipeline.long_call";
+  if (is_long) {
+    context_.set_condition({.code = kCode,
+                            .severity = Severity::kInfo,
+                            .text = "the server has been running one statement, or waiting for a lock, for over a minute"});
+  } else if (shows_long_call_) {
+    context_.clear_condition(kCode);
+  }
+  shows_long_call_ = is_long;
+}
+
+Query SessionWatch::probe(const std::stop_token& stop, bool is_long) {
   Query second = connect_(stop);
   end_abandoned_sessions(session_.owner, second);  // this session may be waiting for their locks
   const SessionState state = session_.state(second);
-  if (state == SessionState::kBusy || (state == SessionState::kStreaming && !has_heartbeats_)) return nullptr;
+  show_long_call(is_long && state == SessionState::kBusy);
+  if (state == SessionState::kBusy || state == SessionState::kUnknown || (state == SessionState::kStreaming && !has_heartbeats_))
+    return nullptr;
   return second;
 }
 

@@ -24,7 +24,8 @@ inline constexpr const char* kStallHint = "The connector reconnects. If this rep
 //
 // It asks after each 15 s of silence, and acts after two such results in a row. A slow link can look stalled, so that number doubles if the
 // next connection also falls silent within five minutes. The watch misses a stall if the second connection is refused, if it reaches
-// another server or a restarted PostgreSQL, or if a proxy hides the session. The client then waits for its `timeout`.
+// another server or a restarted PostgreSQL, or if a proxy hides the session. The client then waits for its `timeout`, or
+// until the daemon reopens the connector. The condition pipeline.long_call prevents that while the server works on a statement.
 //
 // Until start() or disable(), silence alone is a stall, because the statements of a login are short.
 class SessionWatch {
@@ -60,7 +61,8 @@ class SessionWatch {
   // Returns when the silence ends, or when it has proved to be a stall.
   void follow_silence(std::uint64_t silent_at, const std::stop_token& stop);
   // Returns the second connection if the server is doing no work for the session, and null otherwise or in doubt.
-  [[nodiscard]] Query probe(const std::stop_token& stop) const;
+  [[nodiscard]] Query probe(const std::stop_token& stop, bool is_long);
+  void show_long_call(bool is_long);
 
   const Context& context_;
   const int socket_;  // a duplicate, because the client libraries close their own after an error
@@ -71,6 +73,7 @@ class SessionWatch {
   std::atomic<std::uint64_t> wait_ = 0;   // odd during a wait
   std::atomic<bool> has_heartbeats_ = false;
   std::atomic<bool> has_stalled_ = false;
+  bool shows_long_call_ = false;  // of the watch's thread
   std::jthread thread_;
 };
 

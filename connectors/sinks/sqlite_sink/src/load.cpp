@@ -314,7 +314,8 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
   if (!error && !std::filesystem::is_directory(path.parent_path(), error))
     throw ConnectorError(kError, fmt::format("the directory {} does not exist", path.parent_path().string()), {.hint = "Create it."});
   const bool stays_missing = step != "begin" && !std::filesystem::exists(settings.path, error) && !error;
-  Target target(open_database(stays_missing ? ":memory:" : settings.path, /*creates=*/true, context), settings.table);
+  Target target(open_database(stays_missing ? ":memory:" : settings.path, /*creates=*/true, context), settings.path, settings.table,
+                context);
   const std::string connector(context.connector_key());
   Load load(target, settings, connector);
   if (auto response = sql::act_on_load(load, arguments)) return *std::move(response);

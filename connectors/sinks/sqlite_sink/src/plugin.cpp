@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/compare/arguments.hpp>
+#include <sluice/connector/resource_check.hpp>
 #include <sluice/mirror/codes.hpp>
 #include <sluice/mirror/mirror.hpp>
 #include <sluice/mirror/verify.hpp>
@@ -19,12 +20,13 @@ class SqliteSink final : public Sink {
                                           .own_positions = true,
                                           .node_local = true,
                                           .bulk = true};
-  static constexpr std::array kActions{compare::kDescribe, compare::kScan, compare::kFind, sql::kLoadTarget, sql::kLoadCommit};
+  static constexpr std::array kActions{compare::kDescribe, compare::kScan,   compare::kFind,
+                                       sql::kLoadTarget,   sql::kLoadCommit, kCheckOpenResources};
 
   SqliteSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 
   void open() override {
-    target_.emplace(open_database(config_.path, /*creates=*/true, context_), config_.table);
+    target_.emplace(open_database(config_.path, /*creates=*/true, context_), config_.path, config_.table, context_);
     // Readers of a new file then never wait for a job that keeps writing.
     if (!context_.is_one_off() && !config_.load.is_set && select_integer(*target_, "PRAGMA page_count") == 0)
       target_->run("PRAGMA journal_mode = WAL");
@@ -55,12 +57,17 @@ class SqliteSink final : public Sink {
   }
 
   std::string act(const ActionRequest& request) {
+    if (request.name == kCheckOpenResources.name) {
+      ResourceReport report;
+      if (auto replaced = target_->check_file()) report.conditions.push_back(*std::move(replaced));
+      return report.json();
+    }
     if (!config_.load.direct) compare::reject_request("the sink has no direct load");
     return rows_->commit_load(request.arguments);
   }
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request) {
     if (request.name == sql::kLoadTarget.name) return act_on_load_target(config, context, request.arguments);
-    Target target(open_database(config.path, /*creates=*/false, context), config.table);
+    Target target(open_database(config.path, /*creates=*/false, context), config.path, config.table, context);
     return mirror::verify_action(target, context, request, /*shared=*/false);
   }
 
@@ -72,10 +79,14 @@ class SqliteSink final : public Sink {
   std::optional<mirror::Mirror> mirror_;
 };
 
-constexpr Code kSinkCodes[] = {{"sqlite.rejected", CodeKind::kInvalidInput,
-                                "A row violates a constraint, or a column's type cannot hold its value. Correct the row. That also holds "
-                                "for a constraint with ON CONFLICT IGNORE or REPLACE. A new violation of a foreign key fails a whole load, "
-                                "even with --bad-rows. For a table that other rows refer to, use --upsert, because --replace fails."}};
+constexpr Code kSinkCodes[] = {
+    {"sqlite.file_replaced", CodeKind::kRetry,
+     "The database or its WAL was deleted, moved or replaced while the sink had it open. The sink writes further rows to the file that is "
+     "now at `path`, and does not repeat the earlier ones. Stop the job before you move its file."},
+    {"sqlite.rejected", CodeKind::kInvalidInput,
+     "A row violates a constraint, or a column's type cannot hold its value. Correct the row. That also holds "
+     "for a constraint with ON CONFLICT IGNORE or REPLACE. A new violation of a foreign key fails a whole load, "
+     "even with --bad-rows. For a table that other rows refer to, use --upsert, because --replace fails."}};
 
 }  // namespace sluice::sqlite
 

@@ -14,6 +14,12 @@ Type described_type(const mirror::Table& table, std::string_view column) {
   return found == table.columns.end() ? Type() : found->type;
 }
 
+// Empty for a database in memory.
+std::string wal_path(const Database& database) {
+  const char* const file = sqlite3_db_filename(database.handle(), "main");
+  return file == nullptr || *file == '\0' ? "" : std::string(file) + "-wal";
+}
+
 std::string unreserved(std::string table) {
   const std::string name = sql::lower_case(table);
   if (name == "sluice_state" || name.starts_with("sluice_load_") || name.starts_with("sluice_reload_"))
@@ -22,6 +28,47 @@ std::string unreserved(std::string table) {
 }
 
 }  // namespace
+
+Target::Target(Database database, const std::string& path, const std::string& table_template, const Context& context)
+    : SqliteTarget(std::move(database)),
+      context_(context),
+      file_(path),
+      wal_(wal_path(*this)),
+      names_("/table", table_template, {.literal_braces = true}) {}
+
+std::optional<Condition> Target::check_file() {
+  const std::scoped_lock lock(files_mutex_);
+  if (replaced_ || (!file_.is_replaced() && !wal_.is_replaced())) return replaced_;
+  const std::string& path = file_.is_replaced() ? file_.path() : wal_.path();
+  replaced_ = {.code = "sqlite.file_replaced",
+               .subject = file_.path(),
+               .text = path + " was deleted, moved or replaced while the sink had it open",
+               .hint = "The sink continues in the file that is now at its path. Restore the earlier rows if you need them."};
+  context_.raise_condition(*replaced_);
+  return replaced_;
+}
+
+void Target::require_same_file() {
+  const std::optional<Condition> replaced = check_file();
+  if (!replaced) return;
+  // SQLite does not checkpoint a moved file when it closes it. That file would lack its last rows, and its successor would get its WAL.
+  rollback();
+  sqlite3_wal_checkpoint_v2(handle(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+  throw ConnectorError(replaced->code, replaced->text, {.hint = replaced->hint});
+}
+
+void Target::begin() {
+  require_same_file();
+  SqliteTarget::begin();
+  const std::scoped_lock lock(files_mutex_);
+  wal_.adopt();  // only now is it certain that this connection has it open
+}
+
+void Target::commit() {
+  require_same_file();
+  SqliteTarget::commit();
+  require_same_file();
+}
 
 std::string Target::name_of(const mirror::SourceName& source) {
   return unreserved(sql::lower_case(mirror::render_table_name(names_, source)));

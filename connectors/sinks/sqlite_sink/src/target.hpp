@@ -1,15 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <mutex>
+
 #include "connectors/lib/sqlite/database.hpp"
+#include "file_identity.hpp"
 
 namespace sluice::sqlite {
 
 // The tutorial's target, with values that SQLite can compare and add. The other modes use its transactions and its state.
 class Target final : public sqlite_mirror::SqliteTarget {
  public:
-  Target(Database database, const std::string& table_template)
-      : SqliteTarget(std::move(database)), names_("/table", table_template, {.literal_braces = true}) {}
+  // `path` is the one that `database` was opened with. `context` outlives the target.
+  Target(Database database, const std::string& path, const std::string& table_template, const Context& context);
+
+  // These throw ConnectorError if the file has been replaced, so that its rows do not count as delivered.
+  void begin() override;
+  void commit() override;
+  // Returns a condition if the database or its WAL has been deleted or replaced. The first such call also raises it as a lasting one.
+  [[nodiscard]] std::optional<Condition> check_file();
 
   [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
   // The table of a plain row. Throws RecordError.
@@ -30,6 +39,13 @@ class Target final : public sqlite_mirror::SqliteTarget {
   void append_value(const mirror::Table& table, sqlite3_stmt* row, int column, std::string& out) override;
 
  private:
+  void require_same_file();
+
+  const Context& context_;
+  std::mutex files_mutex_;  // guards the next three, because a mirror has a second thread
+  FileIdentity file_;
+  FileIdentity wal_;
+  std::optional<Condition> replaced_;
   NameTemplate names_;
   JsonDocument list_;
 };

@@ -13,6 +13,8 @@
 #include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/debezium/heartbeat.hpp"
 #include "connectors/lib/pg_dump/actions.hpp"
+#include "retire_action.hpp"
+#include "slot_check.hpp"
 
 namespace sluice::postgres {
 
@@ -28,7 +30,11 @@ class CdcSource final : public Source {
                                           .drains = true,
                                           .records = {.kind = RecordKind::kChanges}};
   static constexpr auto kActions = cutover::with_action(
-      cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals), cdc::kSampleRows), pg_dump::kMove);
+      cutover::with_action(cutover::with_action(cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals),
+                                                                     cdc::kSampleRows),
+                                                pg_dump::kMove),
+                           kCheckResources),
+      kRetire);
 
   CdcSource(Config config, Context& context);
 

@@ -83,6 +83,7 @@ void list_selected(Connection& sql, const CdcConfig& config, const TableSelectio
 std::string CdcSource::act_detached(const Config& given, Context& context, const ActionRequest& request) {
   Config config = given;
   config.set_default_names(context.connector_key());
+  if (request.name == kCheckResources.name) return check_slot(config, context).json();
   const TableSelection selection(config);
   Connection sql(config, context);
   if (request.name == compare::kCatalog.name) {
@@ -92,6 +93,7 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
     return check.json();
   }
+  if (request.name == kRetire.name) return retire_slot(sql, config, context, request);
   if (request.name == pg_dump::kMove.name) return act_for_move(sql, config, context, request);
   debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
   if (request.name == cutover::kSchema.name) return describe_for_move(sql, config, request);

@@ -66,6 +66,9 @@ constexpr sluice::Code kPostgresCdcSourceCodes[] = {
      "16, and a publication that was created on the primary. It continues if the standby is promoted."},
     {"postgres.table", sluice::CodeKind::kRetry,
      "One table cannot be published or read. The message names the cure; the other tables go on."},
+    {"postgres.wal_retained", sluice::CodeKind::kRetry,
+     "The source is far behind, so its slot retains WAL and can fill the server's disk. The unread WAL exceeds max_wal_size, or half of "
+     "max_slot_wal_keep_size. The source may be paused, failing, or waiting for a sink."},
 };
 
 SLUICE_PLUGIN("postgres_cdc_source", SLUICE_SDK_VERSION, sluice::postgres::CdcSource);

@@ -17,6 +17,7 @@
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/loader.hpp"
+#include "runtime/pipeline/health/certificate_expiry.hpp"
 #include "runtime/plugin/outcome.hpp"
 #include "runtime/plugin/trial.hpp"
 
@@ -54,6 +55,9 @@ Findings tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& 
     out.push_back({name, Verdict::kOk, "the settings are valid; the login was not tried, because that could spend its refresh token"});
   else if (const auto& failure = report->failure)
     out.push_back({name, Verdict::kFailed, fmt::format("{} [{}]", failure->text, failure->code), failure->hint});
+  for (const pipeline::CertificateLife& life : pipeline::read_certificate_lives(connector)) {
+    if (auto expiry = pipeline::expiry_condition(life, system_clock().wall())) report->conditions.push_back(*std::move(expiry));
+  }
   for (const plugin::Condition& condition : report->conditions) {
     out.push_back({name, verdict_of_severity(plugin::to_string(condition.severity)), fmt::format("{} [{}]", condition.text, condition.code),
                    condition.hint});
