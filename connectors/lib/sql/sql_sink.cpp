@@ -24,9 +24,13 @@ void delete_unused_offsets(Session& session, std::string_view table, std::string
 }  // namespace
 
 std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
+  if (statement == "BEGIN" && !settings_.load.is_set && session_age_.is_exceeded(context_)) session_.reset();
   for (auto session = std::move(session_);; session.reset()) {
     const bool reused = session != nullptr;
-    if (!reused) session = connect_();
+    if (!reused) {
+      session = connect_();
+      session_age_.reset(context_);
+    }
     try {
       // Only a response shows that the connection is still open.
       if (statement == "BEGIN" && dialect_.ping.empty()) {
@@ -43,6 +47,7 @@ std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
 
 void SqlSink::open() {
   auto session = connect_();
+  session_age_.reset(context_);
   session->check();
   session_ = std::move(session);
 }

@@ -11,6 +11,7 @@
 
 #include <sluice/plugin.hpp>
 
+#include "connectors/lib/sql/connection_age.hpp"
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
 #include "connectors/lib/sql/table_template.hpp"
@@ -94,6 +95,7 @@ class SqlSink : public Sink, private TransactionLoop {
   Mirror mirror_{dialect_, settings_, context_, retry_order()};
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to
   std::unique_ptr<Session> session_;
+  ConnectionAge session_age_;
   std::map<PartitionId, OffsetRow> offsets_;
   std::optional<OffsetNotes> offset_notes_;  // of the current transaction
   TableTemplate tables_{settings_};

@@ -71,6 +71,7 @@ void log_reload(const pipeline::ReloadReport& report) {
 
 Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
     : topics_(options.topics),
+      before_load_(std::move(options.before_load)),
       upgrades_(options.upgrades),
       plugin_watch_(std::bind_front(&PluginUpgrades::file_stamps, &upgrades_)),
       files_(daemon, watched(options.schemas), std::bind_front(&PluginUpgrades::rejections, &upgrades_), std::move(options.open_logs)),
@@ -78,6 +79,7 @@ Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
       apply_(std::move(options.apply)),
       loaded_(std::make_shared<definitions::Loaded>(definitions::Loaded{daemon})),
       polls_store_(options.shared_store),
+      credential_watch_(options.supervisor, upgrades_),
       watch_interval_(daemon.reload.interval) {
   if (daemon.reload.watch) watch_.emplace(config::runs_job_set(daemon) ? daemon.job_paths : std::vector{daemon.connectors_dir});
   thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
@@ -92,6 +94,7 @@ config::SchemaSource Reloader::watched(config::SchemaSource schemas) {
 
 pipeline::ReloadReport Reloader::reload(bool dry_run) {
   const std::lock_guard lock(reload_mutex_);
+  before_load_();
   ConnectorFiles::Loaded files = files_.load(dry_run);
   // At the first load the log may have no quorum yet; each connector compares its topics when it starts.
   const auto deadline = std::chrono::steady_clock::now() + kTopicComparisonMax;
@@ -139,15 +142,16 @@ Result<bool> Reloader::refresh_plugin(const std::string& key) {
     }
     return fail(pipeline::Errc::kPluginRejected, fmt::format("{} was not restarted: {}", key, why));
   }
-  if (next->resolved_plugin == current.config.resolved_plugin && current.config_rejected.empty()) return false;
+  const bool loads_again = !current.config_rejected.empty() || !changed_credentials(current.config).empty();
+  if (next->resolved_plugin == current.config.resolved_plugin && !loads_again) return false;
   SLUICE_CHECK(upgrades_.release(key));
   refused_restarts_.erase(current.config.key);
   const bool is_stored = stored_.replace(*next);
   if (!is_stored) last_files_->desired = files_.replace(*next);
   // An earlier rejection may have been the plugin's. Loading the definition again clears it, but must not apply an edit.
   const std::string& file = current.config.origin.file;
-  if (!current.config_rejected.empty() && is_stored) stored_.invalidate(current.config.key);
-  if (!current.config_rejected.empty() && !is_stored && files::read(file).value_or("") == current.config.loaded.file_text)
+  if (loads_again && is_stored) stored_.invalidate(current.config.key);
+  if (loads_again && !is_stored && files::read(file).value_or("") == current.config.loaded.file_text)
     last_files_->desired = files_.load_again({file});
   const pipeline::ReloadReport report =
       apply_all(*last_files_, is_stored ? refresh_stored(last_files_->daemon) : std::vector<std::string>());
@@ -169,6 +173,23 @@ void Reloader::retry_slow_plugins() {
     }
   }
   last_files_->desired = files_.load_again(slow_files);
+  (void)apply_all(*last_files_, refresh_stored(last_files_->daemon));
+}
+
+void Reloader::refresh_credentials() {
+  const std::lock_guard lock(reload_mutex_);
+  const std::vector<const config::ConnectorConfig*> outdated = credential_watch_.poll(applied_);
+  if (outdated.empty() || !last_files_) return;
+  std::set<std::string> job_files;
+  for (const config::ConnectorConfig* connector : outdated) {
+    logging::Logger(connector->key).info("a secret or certificate file has changed; loading the connector again");
+    if (connector->origin.file.starts_with(config::kStoredOrigin)) {
+      stored_.invalidate(connector->key);
+    } else {
+      job_files.insert(connector->origin.file);
+    }
+  }
+  last_files_->desired = files_.load_again(job_files);
   (void)apply_all(*last_files_, refresh_stored(last_files_->daemon));
 }
 
@@ -259,12 +280,22 @@ pipeline::ReloadReport Reloader::apply_all(const ConnectorFiles::Loaded& files, 
   if (restarts_outdated) upgrades_.restart_outdated(desired, /*dry_run=*/false, report.changes);
   log_reload(report);
   schedule_retry(!timed_out_connectors(desired).empty());
+  const std::lock_guard lock(request_mutex_);
+  has_credentials_ = std::ranges::any_of(desired.connectors, [](const pipeline::DesiredConnector& connector) {
+    return std::ranges::any_of(connector.config.referenced_files, config::holds_credential);
+  });
+  request_made_.notify_one();
   return report;
 }
 
 std::shared_ptr<const definitions::Loaded> Reloader::loaded() const {
   const std::lock_guard lock(loaded_mutex_);
   return loaded_;
+}
+
+void Reloader::prepare_load() {
+  const std::lock_guard lock(reload_mutex_);
+  before_load_();
 }
 
 void Reloader::request() {
@@ -284,9 +315,12 @@ void Reloader::run(const std::stop_token& stop) {
   for (Steady::time_point watch_at = Steady::now() + watch_interval_;;) {
     std::unique_lock lock(request_mutex_);
     const bool polls = polls_store_;
-    const auto woken = [&, retry_at = retry_at_] { return requested_ || polls_store_ != polls || retry_at_ != retry_at; };
+    const bool watches_credentials = has_credentials_;
+    const auto woken = [&, retry_at = retry_at_] {
+      return requested_ || polls_store_ != polls || retry_at_ != retry_at || has_credentials_ != watches_credentials;
+    };
     Steady::time_point until = retry_at_.value_or(Steady::time_point::max());
-    if (polls || watch_) until = std::min(until, watch_at);
+    if (polls || watch_ || watches_credentials) until = std::min(until, watch_at);
     if (polls) until = std::min(until, Steady::now() + kStorePollInterval);
     if (until != Steady::time_point::max()) {
       request_made_.wait_until(lock, stop, until, woken);
@@ -306,6 +340,7 @@ void Reloader::run(const std::stop_token& stop) {
     } else if (polls) {
       poll_store();
     }
+    if (watch_due && watches_credentials && !watch_) refresh_credentials();
     if (watch_due) watch_at = Steady::now() + watch_interval_;
   }
 }

@@ -94,6 +94,8 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
   curl_easy_setopt(easy_, CURLOPT_UPLOAD_BUFFERSIZE, static_cast<long>(options_.upload_buffer.bytes));
   curl_easy_setopt(easy_, CURLOPT_USERAGENT, options_.user_agent.c_str());
   curl_easy_setopt(easy_, CURLOPT_TCP_KEEPALIVE, 1L);
+  // A busy client would otherwise never see a host's new address. libcurl caches a lookup for just as long.
+  curl_easy_setopt(easy_, CURLOPT_MAXLIFETIME_CONN, 60L);
   curl_easy_setopt(easy_, CURLOPT_ERRORBUFFER, error_text_);
   curl_easy_setopt(easy_, CURLOPT_WRITEFUNCTION, &HttpTransfer::on_body);
   curl_easy_setopt(easy_, CURLOPT_WRITEDATA, this);

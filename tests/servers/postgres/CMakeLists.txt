@@ -14,6 +14,7 @@ target_sources(postgres_cdc_source_test PRIVATE snapshot_blocks_test.cpp typed_c
 sluice_python_test(Postgres.daemon daemon_test.py)
 target_sources(postgres_cdc_source_test PRIVATE change_blocks_test.cpp)
 sluice_python_test(Postgres.cluster cluster_test.py)
+sluice_python_test(Postgres.long_running long_running_test.py)
 sluice_python_test(Postgres.missing_tables missing_tables_test.py)
 sluice_python_test(Postgres.one_off one_off_test.py)
 sluice_python_test(Postgres.mirror ../../support/postgres_mirror.py ARGS ${CMAKE_BINARY_DIR} --accounts 10000 --rate 100)

@@ -29,6 +29,9 @@ class PageReader {
   // While this is true, the connection takes no statement of another reader.
   [[nodiscard]] bool is_in_page() const { return next_.has_value(); }
   [[nodiscard]] bool is_between_rounds() const { return !is_in_round_; }
+  // For a reader that replaces another between rounds.
+  [[nodiscard]] std::uint64_t next_round_ns() const { return next_round_ns_; }
+  void set_next_round_ns(std::uint64_t time) { next_round_ns_ = time; }
 
  protected:
   struct Row {

@@ -17,17 +17,30 @@ void Poller::run_statements(const std::function<void()>& statements) const {
   }
 }
 
+Poller::Readers Poller::take_readers() {
+  const auto is_due = [this](const auto& reader) { return reader->next_round_ns() <= host_.monotonic_ns(); };
+  std::vector<std::uint64_t> next_rounds;
+  if (age_.is_exceeded(host_) && std::ranges::all_of(readers_, &PageReader::is_between_rounds) && std::ranges::any_of(readers_, is_due)) {
+    for (const auto& reader : std::exchange(readers_, {})) next_rounds.push_back(reader->next_round_ns());
+  }
+  if (!readers_.empty()) return std::exchange(readers_, {});
+  Readers readers = connect();
+  age_.reset(host_);
+  for (std::size_t i = 0; i < next_rounds.size(); ++i) readers[i]->set_next_round_ns(next_rounds[i]);
+  return readers;
+}
+
 void Poller::open(std::optional<std::string_view> state) {
   host_.set_finished(false);
   cursors_.emplace(settings_, state, state_error_);
-  run_statements([this] { readers_ = connect(); });
+  run_statements([this] { readers_ = take_readers(); });
 }
 
 void Poller::poll(const PollRequest& request, SourceWriter& writer) {
   host_.set_finished(false);
   run_statements([&] {
     // An exception destroys the readers, and the next poll reconnects.
-    Readers readers = readers_.empty() ? connect() : std::exchange(readers_, {});
+    Readers readers = take_readers();
     // A reader without a row gets no second turn in this poll, in which it could start another round.
     std::vector<bool> is_done(readers.size());
     std::size_t done = 0;

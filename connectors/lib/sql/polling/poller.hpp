@@ -6,6 +6,7 @@
 
 #include <sluice/plugin.hpp>
 
+#include "connectors/lib/sql/connection_age.hpp"
 #include "connectors/lib/sql/polling/page_reader.hpp"
 
 namespace sluice::sql {
@@ -34,6 +35,8 @@ class Poller : public Source {
 
  private:
   void run_statements(const std::function<void()>& statements) const;
+  // Empties readers_. Connects if there are none, or if their connection is old and a round is about to start.
+  [[nodiscard]] Readers take_readers();
 
   const PollingSettings settings_;
   Context& host_;
@@ -41,6 +44,7 @@ class Poller : public Source {
   std::optional<Cursors> cursors_;  // as of the last row read
   cdc::Outbox<Cursors> outbox_;
   Readers readers_;
+  ConnectionAge age_;
   std::size_t turn_ = 0;
 };
 
