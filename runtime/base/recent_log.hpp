@@ -29,6 +29,7 @@ class RecentLog {
   void add(const std::string& connector, TimestampUs time, Level level, std::string message);
   // Returns the first `limit` lines after a sequence number or, without one, the last `limit` lines.
   [[nodiscard]] std::vector<RecentLine> read(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit) const;
+  void forget(const std::string& connector) { buffers_.erase(connector); }
 
  private:
   struct Buffer {
@@ -41,5 +42,7 @@ class RecentLog {
 
 // Reads the lines that this process has logged, with secrets masked. [any thread]
 [[nodiscard]] std::vector<RecentLine> recent_lines(const std::string& connector, std::optional<std::uint64_t> after, std::size_t limit);
+// Frees the lines of a connector that is gone for good. [any thread]
+void forget_recent_lines(const std::string& connector);
 
 }  // namespace sluice::logging

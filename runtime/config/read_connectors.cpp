@@ -438,6 +438,12 @@ class ConnectorReader {
   ResolvedSettings settings_;
 };
 
+void read_for_validation(ConnectorReading& reading, const DaemonConfig& daemon, const SchemaSource& schemas) {
+  const Environment environment = process_environment();
+  ConnectorReader reader(daemon, environment, reading);
+  reader.read(ask_plugins(reader.lay_over({}, ReadFor::kValidation), schemas), {}, ReadFor::kValidation);
+}
+
 ConnectorReading reading_of_stray_variable(const EnvironmentVariable& variable, const std::vector<std::string>& keys) {
   Origin origin;
   origin.variable = variable.name;
@@ -499,9 +505,14 @@ ConnectorReading read_connector_text(const std::filesystem::path& file, const st
     return out;
   }
   out.tree = *std::move(parsed);
-  const Environment environment = process_environment();
-  ConnectorReader reader(daemon, environment, out);
-  reader.read(ask_plugins(reader.lay_over({}, ReadFor::kValidation), schemas), {}, ReadFor::kValidation);
+  read_for_validation(out, daemon, schemas);
+  return out;
+}
+
+ConnectorReading read_connector_tree(Tree document, const DaemonConfig& daemon, const SchemaSource& schemas) {
+  ConnectorReading out{.key = string_at(document, "key"), .file = document.origin.file, .tree = {}, .config = {}, .findings = {}};
+  out.tree = std::move(document);
+  read_for_validation(out, daemon, schemas);
   return out;
 }
 

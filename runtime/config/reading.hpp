@@ -39,6 +39,8 @@ struct ConnectorReading {
 // Reads `text` as if it were the connector file `file`. SLUICE__CONNECTORS__ variables do not apply.
 [[nodiscard]] ConnectorReading read_connector_text(const std::filesystem::path& file, const std::string& text, const DaemonConfig& daemon,
                                                    const SchemaSource& schemas);
+// The same for a parsed document, whose origin names the file.
+[[nodiscard]] ConnectorReading read_connector_tree(Tree document, const DaemonConfig& daemon, const SchemaSource& schemas);
 
 enum class ReadFor : std::uint8_t {
   kRunning,     // skips the settings of a connector that is pinned to another node

@@ -65,6 +65,7 @@ Result<Response> purge_connector(Api& api, const Request& request) {
   const bool erases_secrets = is_removed_connector(api.definition_service, key);
   if (!purged && !(has_secrets && erases_secrets)) return fail(std::move(purged).error());
   if (erases_secrets && !dry_run) SLUICE_CHECK(secrets.erase());
+  if (!dry_run && api.on_purged) api.on_purged();
   const auto found = std::move(purged).value_or(std::vector<pipeline::StoredProgress>());
   json::array partitions;
   for (const pipeline::StoredProgress& stored : found) {

@@ -22,7 +22,7 @@ struct CommandGroup {
 };
 // A command that no group lists appears under "Other commands".
 constexpr auto kCommandGroups = std::to_array<CommandGroup>({
-    {"sluice", "Job commands", "copy init check run reload mirror"},
+    {"sluice", "Job commands", "copy init check run reload retire mirror"},
     {"sluice", "Connector commands", "status top connector why dlq state"},
     {"sluice", "Data commands", "topic produce consume group import"},
     {"sluice", "Development commands", "new plugin preview test"},
@@ -51,6 +51,7 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice run", "orders.toml --until-drained --strict"},
     {"sluice run", "jobs/"},
     {"sluice reload", "--dry-run"},
+    {"sluice retire", "orders --yes"},
     {"sluice doctor", "orders.toml"},
     {"sluice top", "--interval 5"},
     {"sluice why", "orders"},

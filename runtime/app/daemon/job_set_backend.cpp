@@ -37,6 +37,12 @@ void withdraw_job_set(const std::filesystem::path& data_dir) {
   std::filesystem::remove(data_dir / config::kJobSetFile, ignored);
 }
 
+// A closed log needs no reserve, and allocates it again when it opens.
+void release_reserve_of_job(const std::filesystem::path& data_dir) {
+  std::error_code ignored;
+  std::filesystem::remove(data_dir / "reserve", ignored);
+}
+
 }  // namespace
 
 struct JobSetBackend::Job {
@@ -65,16 +71,30 @@ std::unique_ptr<placement::Placer> JobSetBackend::make_placer(pipeline::Supervis
   return own_->make_placer(supervisor);
 }
 
-Result<std::shared_ptr<JobSetBackend::Job>> JobSetBackend::open_job(const config::LoadedForms& loaded) {
+Result<std::unique_ptr<node::Node>> JobSetBackend::open_node(const std::filesystem::path& data_dir) const {
   config::DaemonConfig alone = daemon_;
-  alone.data_dir = loaded.job_data_dir;
+  alone.data_dir = data_dir;
   alone.shards = std::max(alone.shards, 1U);
   SLUICE_CHECK(check_backend_choice(alone));
   node::NodeOptions options = node_options_of(alone);
   options.on_fatal = on_fatal_;
   options.io_threads = kIoThreadsOfJob;
   options.reconcile_interval = options.room_interval_max = kUpkeepIntervalOfJob;
-  SLUICE_TRY(auto opened, node::Node::open(std::move(options)));
+  return node::Node::open(std::move(options));
+}
+
+Result<void> JobSetBackend::visit_closed_log(const std::filesystem::path& data_dir,
+                                             const std::function<Result<void>(const store::Store&)>& visit) const {
+  SLUICE_TRY(auto opened, open_node(data_dir));
+  const Job job(std::move(opened), data_dir.string());
+  Result<void> visited = visit(*job.native);
+  Result<void> closed = job.node->close(daemon_.shutdown_deadline);
+  release_reserve_of_job(data_dir);
+  return visited ? std::move(closed) : std::move(visited);
+}
+
+Result<std::shared_ptr<JobSetBackend::Job>> JobSetBackend::open_job(const config::LoadedForms& loaded) {
+  SLUICE_TRY(auto opened, open_node(loaded.job_data_dir));
   node::NodeRecovery recovery = opened->recovery();
   recovery.no_witness.reset();  // the daemon's own log has reported it
   log_recovery(recovery, logging::Logger());
@@ -148,6 +168,7 @@ void JobSetBackend::close_removed_jobs(const pipeline::DesiredState& desired, co
     }
     if (const auto closed = close_job(*job, daemon_.shutdown_deadline); !closed)
       logging::Logger().error("closing the log of the job `{}`: {}", name, closed.error().to_string());
+    release_reserve_of_job(job->data_dir);
   }
 }
 

@@ -32,9 +32,13 @@ class JobSetBackend final : public Backend {
   // Unlocks the data directories whose connectors have all been removed.
   void close_removed_jobs(const pipeline::DesiredState& desired, const std::vector<pipeline::Change>& changes);
   [[nodiscard]] pipeline::ConnectorLog log_of(const std::string& key) const;
+  // Opens a data directory that no daemon has open, for the duration of `visit`. It must not overlap with open_jobs().
+  [[nodiscard]] Result<void> visit_closed_log(const std::filesystem::path& data_dir,
+                                              const std::function<Result<void>(const store::Store&)>& visit) const;
 
  private:
   struct Job;
+  [[nodiscard]] Result<std::unique_ptr<node::Node>> open_node(const std::filesystem::path& data_dir) const;
   [[nodiscard]] Result<std::shared_ptr<Job>> open_job(const config::LoadedForms& loaded);
   [[nodiscard]] Result<void> admit(const config::ConnectorConfig& connector);
   [[nodiscard]] Result<void> close_job(Job& job, std::chrono::nanoseconds timeout);

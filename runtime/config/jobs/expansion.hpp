@@ -30,6 +30,8 @@ struct ExpandedJob {
   std::set<std::string> notes{};            // see PlannedSink
 };
 
+// The stream of a job's topics.
+[[nodiscard]] std::string stream_of_job(const std::string& name);
 [[nodiscard]] std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon);
 
 // `plugins` must have those of plugins_of(). Returns nothing after adding an error. The result depends on no stored state, so that all

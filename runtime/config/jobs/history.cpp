@@ -17,6 +17,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::string_view kLacksEdition = "lacks_edition";
+constexpr std::string_view kIsPurged = "purged";
 
 std::vector<fs::path> directory_entries(const fs::path& directory) {
   std::vector<fs::path> paths;
@@ -67,6 +68,17 @@ std::map<std::string, json::object> recorded_sources(const json::object& record)
   const json::object named = object_at(record, "sources");
   for (const auto& source : named) sources[source.key()] = object_at(named, source.key());
   return sources;
+}
+
+// The only other fixed setting with a text value is the envelope.
+std::string server_names_of(const json::object& source) {
+  std::string names;
+  for (const auto& setting : object_at(source, "fixed_settings")) {
+    if (!setting.value().is_string() || setting.key() == "envelope") continue;
+    names +=
+        fmt::format("{}{} {}", names.empty() ? "" : ", ", std::string_view(setting.key()), std::string_view(setting.value().get_string()));
+  }
+  return names;
 }
 
 bool shares_a_source(const json::object& before, const json::object& now) {
@@ -218,7 +230,7 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
   const bool is_new = !records_.contains(job.name);
   for (const auto& [name, record] : records_) {
     const json::object& before = record.values;
-    if (names.contains(name) || file_remains(job, before) || !shares_a_source(before, now)) continue;
+    if (names.contains(name) || before.contains(kIsPurged) || file_remains(job, before) || !shares_a_source(before, now)) continue;
     const std::string file = recorded_text(before, "file");
     // A job is retired once the user has started another one instead. Only a very similar file can then be a renamed one.
     const bool is_retired = before.contains("retired");
@@ -241,6 +253,47 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
       review.updates[record.path].text = json::serialize(retired);
     }
   }
+}
+
+std::optional<RecordedJob> recorded_job(const fs::path& data_dir, const std::string& job) {
+  const json::value record = read_job_record(data_dir, job);
+  if (!record.is_object()) return std::nullopt;
+  const json::object& values = record.get_object();
+  RecordedJob found{.name = job, .file = recorded_text(values, "file"), .data_dir = data_dir, .is_purged = values.contains(kIsPurged)};
+  auto sources = recorded_sources(values);
+  for (const auto& end : object_at(values, "plugins")) {
+    json::object& source = sources[end.key()];
+    found.ends.push_back({.key = job + "_" + std::string(end.key()),
+                          .plugin = recorded_plugin(values, end.key()),
+                          .holds_server_objects = source["holds_server_objects"] == true,
+                          .server_names = server_names_of(source)});
+  }
+  return found;
+}
+
+std::vector<RecordedJob> recorded_jobs(const fs::path& data_dir) {
+  std::vector<RecordedJob> jobs;
+  for (const fs::path& path : directory_entries(data_dir / "jobs")) {
+    if (auto job = path.extension() == ".json" ? recorded_job(data_dir, path.stem().string()) : std::nullopt)
+      jobs.push_back(*std::move(job));
+  }
+  std::ranges::sort(jobs, {}, &RecordedJob::name);
+  return jobs;
+}
+
+Result<void> record_purge(const RecordedJob& job) {
+  json::value record = read_job_record(job.data_dir, job.name);
+  if (!record.is_object()) return {};
+  record.get_object()[kIsPurged] = true;
+  return files::write_atomically(job.data_dir / "jobs" / (job.name + ".json"), json::serialize(record) + "\n");
+}
+
+Result<void> erase_job_record(const RecordedJob& job) {
+  const fs::path path = job.data_dir / "jobs" / (job.name + ".json");
+  std::error_code error;
+  fs::remove(path, error);
+  if (error) return fail(sluice::Errc::kInvalidArgument, fmt::format("cannot remove {}: {}", path.string(), error.message()));
+  return {};
 }
 
 std::optional<std::string> recorded_job_file(const fs::path& data_dir, const std::string& job) {

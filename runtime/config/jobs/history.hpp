@@ -40,6 +40,27 @@ class JobHistory {
   std::map<std::string, Record> records_;  // by job name
 };
 
+// A job's record, as far as retiring the job needs it.
+struct RecordedJob {
+  struct End {
+    std::string key{};
+    std::string plugin{};
+    bool holds_server_objects = false;
+    std::string server_names{};  // of those objects, such as "slot sluice_shop"
+  };
+  std::string name{};
+  std::string file{};  // without its directory
+  std::filesystem::path data_dir{};
+  std::vector<End> ends{};
+  bool is_purged = false;  // see record_purge()
+};
+[[nodiscard]] std::optional<RecordedJob> recorded_job(const std::filesystem::path& data_dir, const std::string& job);
+// Sorted by name.
+[[nodiscard]] std::vector<RecordedJob> recorded_jobs(const std::filesystem::path& data_dir);
+// Notes that the log has no position of this removed job. A new job file is then never taken for a renamed one.
+[[nodiscard]] Result<void> record_purge(const RecordedJob& job);
+[[nodiscard]] Result<void> erase_job_record(const RecordedJob& job);
+
 // The file name under which the job last ran in this data directory, if it did.
 [[nodiscard]] std::optional<std::string> recorded_job_file(const std::filesystem::path& data_dir, const std::string& job);
 // Whether a job of this name last ran in this data directory with the same plugin at each end.

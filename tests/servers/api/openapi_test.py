@@ -72,6 +72,7 @@ SCRIPT = [
     *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "flushConnector", "restartConnector")),
     ("unblockConnector", {"key": "blocked"}, {}),
     ("purgeConnector", {"key": "retired"}, {}),
+    ("retireJob", {"name": "old"}, {}),
 ]
 
 
@@ -129,13 +130,15 @@ class OpenApi(ClusterTest):
     def test_every_operation_succeeds_as_documented(self):
         node = self.nodes[0]
         node.deploy("retired", connector("retired", "null_sink", "s/t"))
+        node.deploy("old", '[source]\nplugin = "random_source"\ncount = 1\n[sink]\nplugin = "null_sink"\n')
         node.deploy("mirror", ledger("mirror", "source"))
         node.deploy("again", connector("again", "random_source", "s/again", config="count = 1"))
         node.deploy("blocked", connector("blocked", "null_sink", "s/t", top='input_format = "json"\nfailure.record = "stop"'))
         self.start_daemon()
         eventually(lambda: node.get("connectors/blocked")["state"] == "error", "a blocked sink")
         eventually(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
-        (node.root / "connectors.d/retired.toml").unlink()
+        for name in "retired", "old":
+            (node.root / f"connectors.d/{name}.toml").unlink()
         others = {operation["operationId"] for operation in operations(node.get("openapi.json")).values()} - {row[0] for row in SCRIPT}
         self.check_requests(node, [(name, {}, None) for name in sorted(others)] + SCRIPT)
 

@@ -42,6 +42,7 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/nodes",
     "/api/v1/plugins",
     "/api/v1/problems",
+    "/api/v1/removed-jobs",
     "/api/v1/topics",
     "/api/v1/topics/{stream}/{topic}",
     "/api/v1/topics/{stream}/{topic}/records",

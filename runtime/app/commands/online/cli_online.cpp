@@ -13,6 +13,7 @@
 #include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 #include "runtime/app/commands/online/online_tables.hpp"
+#include "runtime/app/commands/online/retire.hpp"
 #include "runtime/app/commands/online/state_commands.hpp"
 #include "runtime/app/commands/status/status.hpp"
 #include "runtime/app/commands/top/activity.hpp"
@@ -365,6 +366,13 @@ void add_reload_commands(CLI::App& app, CommandLine& line) {
                                        [&](const Console& c) { return connector_purge(c, line.server, key, confirmed); });
   purge->add_option("KEY", key, "Connector key")->required();
   purge->add_flag("--yes", confirmed, "Delete them; without this flag they are only listed");
+  auto& retirement = line.make<RetireOptions>();
+  CLI::App* retire = add_remote_command(app, line, "retire", "Remove what a removed job has left; a dry run without --yes",
+                                        [&](const Console& c) { return retire_job(c, line.server, retirement); });
+  retire->add_option("JOB", retirement.job, "The job's name, as `sluice status` lists it")->required();
+  retire->add_flag("--yes", retirement.is_confirmed, "Confirm the deletion");
+  retire->add_flag("--keep-server-objects", retirement.keeps_server_objects,
+                   "Leave a replication slot, and do not contact the source's server");
 }
 
 }  // namespace

@@ -75,6 +75,8 @@ Result<ExitCode> show_status(const Console& console, ServerOptions server, const
   SLUICE_TRY(responses.connectors, remote.get("/api/v1/connectors"));
   // Without a quorum, the request would only time out.
   if (value_field(responses.cluster, "quorum") != false) responses.topics = remote.get("/api/v1/topics");
+  if (job.empty() && responses.cluster.is_null())
+    responses.removed_jobs = remote.get("/api/v1/removed-jobs").value_or(boost::json::value());
   if (!job.empty()) SLUICE_CHECK(keep_only_job(job, responses));
   if (responses.topics) count_dead_letters(remote, *responses.topics, responses.connectors);
   const boost::json::value report = status_report(responses);

@@ -173,6 +173,7 @@ json::value status_report(const StatusResponses& responses) {
     if (const auto waiting = number_or_zero(row, "waiting_dead_letters"); waiting > 0)
       letters.push_back(json::object{{"key", value_field(row, "key")}, {"waiting", waiting}});
   }
+  out["removed_jobs"] = array_field(responses.removed_jobs, "jobs");
   out["problems"] = std::move(problems);
   return out;
 }

@@ -16,6 +16,7 @@ struct StatusResponses {
   boost::json::value cluster{};  // null on a standalone node
   boost::json::value connectors{};
   Result<boost::json::value> topics{};
+  boost::json::value removed_jobs{};  // null if they are unknown
 };
 
 // The document that --json prints. It lists every problem.

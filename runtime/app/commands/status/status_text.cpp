@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/commands/online/retire.hpp"
 #include "runtime/app/commands/status/status_report.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/pipeline/health/health.hpp"
@@ -105,6 +106,21 @@ std::string status_problems_text(const json::array& problems) {
   return out + fmt::format("\nand {} more; `sluice status --json` lists all problems\n", problems.size() - kStatusEntriesMax);
 }
 
+// Jobs with objects at a server come first, because a slot can fill that server's disk.
+std::string status_removed_jobs_text(const json::array& removed) {
+  std::vector<json::value> jobs;
+  const auto is_local = [](const json::value& job) { return array_field(job, "server_objects").empty(); };
+  std::ranges::remove_copy_if(removed, std::back_inserter(jobs), is_local);
+  std::ranges::copy_if(removed, std::back_inserter(jobs), is_local);
+  std::string out;
+  for (const json::value& job : std::span(jobs.data(), std::min(jobs.size(), kStatusEntriesMax))) {
+    const std::string name = text_field(job, "name");
+    out += status_entry_text("left by the removed job " + name, removed_job_summary(job), fmt::format("Run `sluice retire {}`.", name));
+  }
+  if (jobs.size() <= kStatusEntriesMax) return out;
+  return out + fmt::format("\nand {} more; `sluice status --json` lists all removed jobs\n", jobs.size() - kStatusEntriesMax);
+}
+
 // Connectors with the same cause share an entry.
 std::string status_connectors_text(const json::array& connectors) {
   struct Cause {
@@ -154,7 +170,8 @@ std::string status_text(const json::value& report) {
   json::array listed = array_field(connectors, "need_attention");
   std::ranges::copy(array_field(connectors, "retrying"), std::back_inserter(listed));
   return status_headline(report) + "\n" + status_nodes_text(report) + "\n" + describe(fields) +
-         status_problems_text(array_field(report, "problems")) + status_connectors_text(listed);
+         status_problems_text(array_field(report, "problems")) + status_connectors_text(listed) +
+         status_removed_jobs_text(array_field(report, "removed_jobs"));
 }
 
 }  // namespace sluice::app
