@@ -13,6 +13,7 @@
 // A check must change nothing, and is cancelled after 15 seconds. An error keeps the last report, and does not stop the connector.
 #pragma once
 
+#include <array>
 #include <map>
 #include <string>
 #include <vector>
