@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A file system of 64 MiB, mounted from a file, fills up under the daemon: admission stops in time, nothing is lost, a SIGKILL and a start on
+"""A file system of 96 MiB, mounted from a file, fills up under the daemon: the source is paused in time, nothing is lost, a SIGKILL and a start on
 the full disk change nothing, a stop waits for no room, and with room again everything goes on by itself. Needs root, for mount.
 
     tests/crash/full_disk_test.py [--build build/release]
@@ -21,8 +21,9 @@ import urllib.request
 from tests.crash.world import CrashDaemon
 from tests.support.waiting import wait_for
 
-FILE_SYSTEM_BYTES = 64 << 20
-BALLAST_BYTES = 26 << 20
+FILE_SYSTEM_BYTES = 96 << 20
+BALLAST_BYTES = 50 << 20
+LOW_BYTES = 3 << 20  # too little for records, and enough for offsets
 LINES = 30_000
 LINE_BYTES = 1000
 
@@ -165,6 +166,9 @@ path = ["{os.path.abspath(build)}/plugins"]
         os.symlink(os.path.join(disk, "data"), os.path.join(root, "data"))
         configure(daemon, root)
         daemon.start()
+        wait_for(lambda: told(daemon, "pipeline.disk_budget") and delivered(root), "a paused source and a delivered line", 120)
+        with open(ballast, "ab") as file:
+            file.write(bytes(max(shutil.disk_usage(disk).free - LOW_BYTES, 0)))
         wait_for(lambda: told(daemon, "log.storage_full"), "log.storage_full in the daemon's log", 120)
         before = len(delivered(root))
         print(f"full disk: admission stopped after {before} delivered lines; {shutil.disk_usage(disk).free} bytes are free", flush=True)
