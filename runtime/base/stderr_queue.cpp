@@ -8,7 +8,6 @@
 #include <cerrno>
 #include <climits>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 namespace sluice::logging {
@@ -46,8 +45,9 @@ bool StderrQueue::write(std::string_view text) {
   }
   const std::string_view rest = write_while_ready(text, kStderrPatienceMs);
   if (rest.empty()) return true;
+  if (drainer_.joinable()) drainer_.join();  // it has finished
   try {
-    std::thread([this] { drain(); }).detach();
+    drainer_ = std::thread([this] { drain(); });
   } catch (const std::system_error&) {
     return false;
   }

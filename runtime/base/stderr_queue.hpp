@@ -7,6 +7,7 @@
 #include <mutex>
 #include <string>
 #include <string_view>
+#include <thread>
 
 namespace sluice::logging {
 
@@ -28,6 +29,7 @@ class StderrQueue {
   std::condition_variable drained_;
   std::string queued_;
   bool is_draining_ = false;
+  std::thread drainer_;
 };
 
 }  // namespace sluice::logging
