@@ -18,7 +18,8 @@ ROUND_SECONDS = 10
 ROUNDS_MIN = 16
 MIB = 1 << 20
 # By how much the last quarter's lowest value may exceed the third quarter's. It does not depend on the length, so a longer run is stricter.
-GROWTH_MAX = {"memory": 3 * MIB, "descriptors": 3, "threads": 1, "series": 10, "disk": 2 * MIB}
+# The counts allow for one connector that is reconnecting, or has not yet reported all its series.
+GROWTH_MAX = {"memory": 3 * MIB, "descriptors": 4, "threads": 2, "series": 50, "disk": 2 * MIB}
 
 Sample = dict[str, int]
 

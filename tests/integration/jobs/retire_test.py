@@ -156,6 +156,7 @@ class Slots(MirrorTest):
         self.assertIn("slot sluice_shop", self.daemon.cli("status"))
         self.assertIn("To be removed:", shown := self.daemon.cli("retire", "shop"))
         self.assertIn("replication slot sluice_shop at the server", shown)
+        self.assertRegex(shown, r"topic dlq/secrets.shop_source \([^,]*\)\n")
         self.assertEqual(self.server_objects(), ["sluice_shop"] * 2)
 
         self.server.stop()

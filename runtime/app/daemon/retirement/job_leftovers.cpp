@@ -34,6 +34,7 @@ LeftTopic describe_left_topic(const client::TopicInfo& topic) {
   for (const client::PartitionInfo& partition : topic.partitions) {
     if (partition.refused) left.kept_because = "a partition is offline, so its undelivered records cannot be counted";
     left.size_bytes += partition.size_bytes;
+    if (pipeline::secret_state_owner(topic.name)) continue;  // its records are not for delivery
     left.undelivered += partition.records_between(first_undelivered(partition), partition.next_offset);
   }
   return left;
