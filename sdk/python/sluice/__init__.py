@@ -17,6 +17,7 @@ from .paging import PagedSource
 from .queues import QueueSource
 from .record_shape import Bytes, Changes, Objects, Rows
 from .records import Assignment, Batch, Format, Partition, Record, SinkRecord
+from .resources import CHECK_RESOURCES, ResourceReport
 from .retries import RetryPolicy, check_connectivity, retry
 from .settings import Secret, Settings, Size, setting
 from .results import SourceWriter, WriteResult
@@ -43,4 +44,5 @@ __all__ = [
     "ChildRequest", "PageRequest", "PageTokenExpired", "QueueSource", "fetch_numbered", "next_link", "page_url", "resolve_link",
     "BlockBatch", "BlockResult", "BlockRows",
     "Bytes", "Changes", "Objects", "Rows", "PageTooLarge", "PagedApiSettings", "PagingSettings",
+    "CHECK_RESOURCES", "ResourceReport",
 ]
