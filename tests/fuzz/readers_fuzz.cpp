@@ -11,6 +11,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace sluice;
   using readers::FileFormat;
   static const readers::MultilineRule kRule({.start_pattern = "^\\S", .continue_pattern = "", .timeout = Duration(5000), .max_lines = 9});
+  static const readers::MultilineRule kUnwrapping(
+      {.start_pattern = "^\\S", .continue_pattern = "", .timeout = Duration(5000), .max_lines = 9, .unwrap_containers = true});
   static const std::array kOptions{
       readers::Options{},
       readers::Options{.format = FileFormat::kJsonValues},
@@ -22,7 +24,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       readers::Options{.format = FileFormat::kCsv, .csv = {.quoting = readers::Quoting::kNone, .keep_bad_rows = true}},
   };
   if (size < 2) return 0;
-  const readers::Options& options = kOptions[data[0] % kOptions.size()];
+  static const readers::Options kDetecting{.multiline = kUnwrapping};
+  const readers::Options& options = data[0] >= 224 ? kDetecting : kOptions[data[0] % kOptions.size()];
   const std::string_view content(reinterpret_cast<const char*>(data) + 2, size - 2);
   file_source::Reading whole;
   whole.read(content, options);

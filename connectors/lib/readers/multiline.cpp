@@ -14,10 +14,15 @@ void MultilineConfig::bind(Binding<MultilineConfig>& b) {
              "The last record is delivered once the file has been unmodified for this long.");
   b.optional("max_lines", &MultilineConfig::max_lines, 1000, {1, 1'000'000},
              "Maximum lines per record. Further lines start a new record, with a warning.");
+  b.optional("unwrap_containers", &MultilineConfig::unwrap_containers, false,
+             "Apply the patterns to the messages of a detected container log, instead of its whole lines. On by default in edition 4.");
 }
 
 MultilineRule::MultilineRule(const MultilineConfig& config)
-    : match_continues_(!config.continue_pattern.empty()), max_lines_(config.max_lines), timeout_(config.timeout) {
+    : match_continues_(!config.continue_pattern.empty()),
+      unwraps_containers_(config.unwrap_containers),
+      max_lines_(config.max_lines),
+      timeout_(config.timeout) {
   const char* pointer = match_continues_ ? "/multiline/continue_pattern" : "/multiline/start_pattern";
   if (match_continues_ && !config.start_pattern.empty()) {
     throw ConfigError(pointer, "start_pattern and continue_pattern are both set", "Remove one of them.");

@@ -19,6 +19,7 @@ struct MultilineConfig {
   std::string continue_pattern;
   Duration timeout{0};
   std::uint32_t max_lines = 0;
+  bool unwrap_containers = false;
 
   static void bind(Binding<MultilineConfig>& b);
 };
@@ -31,6 +32,8 @@ class MultilineRule {
   explicit MultilineRule(const MultilineConfig& config);
 
   [[nodiscard]] bool enabled() const { return pattern_ != nullptr; }
+  // Whether the rule needs the whole lines of a container log that was detected.
+  [[nodiscard]] bool sees_wrappers() const { return enabled() && !unwraps_containers_; }
   [[nodiscard]] Duration timeout() const { return timeout_; }
   [[nodiscard]] bool continues(std::string_view line) const;
   // The setting that keeps a record of that many lines from growing, or "".
@@ -39,6 +42,7 @@ class MultilineRule {
  private:
   std::shared_ptr<const re2::RE2> pattern_;
   bool match_continues_ = false;
+  bool unwraps_containers_ = false;
   std::uint32_t max_lines_ = 0;
   Duration timeout_{0};
 };

@@ -28,7 +28,8 @@ Kind known_kind(const Options& options, const Position& position) {
     return configured == stored || configured == Kind::kAvro || reads_raw_bytes(options) ? configured : Kind::kUnknown;
   }
   if (stored == Kind::kCsv && options.format == FileFormat::kAuto) return stored;
-  const bool needs_plain_lines = options.multiline.enabled() && (stored == Kind::kJson || stored == Kind::kContainer);
+  const bool needs_plain_lines =
+      stored == Kind::kContainer ? options.multiline.sees_wrappers() : stored == Kind::kJson && options.multiline.enabled();
   return stored == Kind::kCsv || stored > Kind::kContainer || needs_plain_lines ? Kind::kUnknown : stored;
 }
 
@@ -143,10 +144,9 @@ void Reader::choose(bool idle, bool complete) {
                         .has_list = !options_.record_list().empty()},
                        configured);
     if (kind == Kind::kUnknown) return;
-    if (configured == Kind::kUnknown && kind != Kind::kAvro && kind != Kind::kCsv && options_.multiline.enabled()) {
-      if (kind == Kind::kContainer) {
-        warning_ = "multiline is applied to whole lines of this container log; set format = \"container\" to apply it to the messages";
-      }
+    if (configured == Kind::kUnknown && kind == Kind::kJson && options_.multiline.enabled()) kind = Kind::kLines;
+    if (configured == Kind::kUnknown && kind == Kind::kContainer && options_.multiline.sees_wrappers()) {
+      warning_ = "multiline is applied to whole lines of this container log; set format = \"container\" to apply it to the messages";
       kind = Kind::kLines;
     }
   } else if (head_.size() < 4 && !idle && !complete) {

@@ -185,7 +185,14 @@ TEST_F(FileSourceFormats, ADockerLineIsJoinedAcrossARotationWhileTheSourceIsStop
   EXPECT_EQ(drain(), (Lines{docker(part + R"(end\n)"), docker(R"(next\n)")}));
 }
 
-TEST_F(FileSourceFormats, MultilineSeesMessagesOnlyWithTheContainerFormat) {
+TEST_F(FileSourceFormats, MultilineSeesMessagesOfADetectedContainerLog) {
+  folder_.write("a.log", text_of({cri("stderr F Error"), cri("stdout F one"), cri("stderr P  at"), cri("stderr F  a")}));
+  start_on("a.log", R"(, "multiline": {"start_pattern": "^\\S", "unwrap_containers": true})");
+  EXPECT_EQ(drain(), Lines{});
+  EXPECT_EQ(after(6), (Lines{cri("stderr F Error\n at a"), cri("stdout F one")}));
+}
+
+TEST_F(FileSourceFormats, MultilineOtherwiseSeesMessagesOnlyWithTheContainerFormat) {
   const Lines lines{cri("stderr F Error"), cri("stderr F  at a")};
   folder_.write("a.log", text_of(lines));
   start_on("a.log", R"(, "multiline": {"start_pattern": "^\\S+ stderr F \\S"})");

@@ -256,6 +256,19 @@ TEST(Readers, MultilineAppliesToContainerMessages) {
               container_options("^\\S"), {docker(R"(WARN x\n\n\u0009at \"a\"\n)"), docker(R"(INFO\n)")});
 }
 
+TEST(Readers, MultilineUnwrapsADetectedContainerLog) {
+  const readers::Options options{
+      .multiline = readers::MultilineRule(
+          {.start_pattern = "^\\S", .continue_pattern = "", .timeout = Duration(5000), .max_lines = 9, .unwrap_containers = true})};
+  expect_read(text_of({cri("stderr F Error"), cri("stdout F one"), cri("stderr P  "), cri("stdout F two"), cri("stderr F at a"),
+                       cri("stdout F  more"), cri("stderr F next")}),
+              options, {cri("stdout F one"), cri("stderr F Error\n at a"), cri("stdout F two\n more"), cri("stderr F next")});
+  const std::string part(16384, 'x');
+  expect_read(text_of({docker(R"(WARN\n)"), docker(" " + part), docker(R"(end\n)"), docker(R"(INFO\n)")}), options,
+              {docker(R"(WARN\n )" + part + R"(end\n)"), docker(R"(INFO\n)")});
+  expect_read("Error\n at a\nnext\n", options, {"Error\n at a", "next"});
+}
+
 TEST(Readers, AContainerMessageAboveTheLimitContinuesInANewRecord) {
   readers::Options options = container_options();
   options.lines.max_line_bytes = 40;
