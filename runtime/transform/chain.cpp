@@ -68,6 +68,15 @@ void describe_columns(Event& event, std::string_view header, std::string_view te
   if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, header, Value::string(text));
 }
 
+bool starts_like_array(Bytes payload) {
+  const std::size_t start = as_text(payload).find_first_not_of(" \t\r\n\xEF\xBB\xBF");
+  return start != std::string_view::npos && as_text(payload)[start] == '[';
+}
+
+bool is_array_of_objects(const Value& value) {
+  return value.is(Kind::kArray) && std::ranges::all_of(value.items(), [](const Value& item) { return item.is(Kind::kObject); });
+}
+
 // An unset id stays unset.
 U128 derived_id(U128 id, std::uint64_t position) {
   if (position == 0 || id == U128{}) return id;
@@ -146,6 +155,7 @@ class PlannedChain final : public Chain {
       trace(stage.name);
     }
     for (Event& event : events_) {
+      if (event.modified && plan_.events) plan_.events->finish(event, arena_);
       originals_[index_of(event)].restore(event.value);
       if (event.modified) unchanged_[index_of(event)].update(event.value, arena_);
     }
@@ -155,6 +165,7 @@ class PlannedChain final : public Chain {
   void decode(const RecordView& record) {
     Event event{.source = &record, .source_topic = options_.topic, .tombstone = !record.payload, .builtin_input = plan_.builtin_input};
     event.read_at = options_.stored_at.empty() ? now_ : options_.stored_at[chunk_start_ + index_of(event)];
+    event.is_repeatable = options_.is_repeatable;
     if (!plan_.is_identity && changes::is_last_part(record)) {
       // It goes on without its content, so that a mirror holds the table instead of missing the row.
       emptied_.push_back(&record);
@@ -165,6 +176,10 @@ class PlannedChain final : public Chain {
       result_of(event).failure = Failure{"input_format", error};
       return;
     }
+    const bool splits = plan_.events != nullptr && plan_.events->rule().of_topic(options_.topic).splits_arrays();
+    // Without steps, only an array is parsed.
+    if (splits && plan_.is_identity && record.payload && starts_like_array(*record.payload))
+      event.value = plan_.decoder->decode(record, arena_).value_or(std::nullopt).value_or(Value());
     if (record.payload && (!plan_.is_identity || options_.trace)) {
       auto value = plan_.decoder->decode(record, arena_);
       if (!value && plan_.tolerates_text && value.error().is(Errc::kDecode) && !starts_like_object(as_text(*record.payload)))
@@ -189,8 +204,18 @@ class PlannedChain final : public Chain {
     if (plan_.connect != nullptr && plan_.marks_database_text) plan_.connect->describe_change(event, arena_);
     if (record.payload && !plan_.is_identity)
       described_[index_of(event)] = plan_.schemas.read(event, plan_.decoder->default_column_types(), arena_);
+    if (splits && is_array_of_objects(event.value)) return split_array(event);
     if (!plan_.stages.empty()) fold_originals(event);
     events_.push_back(event);
+  }
+
+  void split_array(const Event& event) {
+    if (event.value.items().size() > kFanOutMax) {
+      const Error error(Errc::kLimit, fmt::format("the array has {} objects and the limit is {}", event.value.items().size(), kFanOutMax));
+      result_of(event).failure = Failure{"input_format", error};
+      return;
+    }
+    for (const Value& item : event.value.items()) events_.push_back(event.with_value(item, arena_));
   }
 
   void fold_originals(Event& event) {
@@ -279,6 +304,12 @@ class PlannedChain final : public Chain {
     return chunk_.size();
   }
 
+  // A log's JSON line stays text while no step changes it, so that a sink still gives it its time and origin.
+  [[nodiscard]] bool awaits_origin(const Event& event) const {
+    return !event.modified && plan_.events && event.value.is(Kind::kObject) &&
+           plan_.events->rule().of_topic(event.source_topic).extends_as_log_line(*event.source);
+  }
+
   Result<void> encode(const Event& event, std::size_t& total_bytes) {
     Output& output = outputs_.emplace_back(Output{*event.source, event.source_topic});
     RecordView& record = output.record;
@@ -305,6 +336,7 @@ class PlannedChain final : public Chain {
       if (as_text(*record.payload).starts_with("\xEF\xBB\xBF")) record.payload = record.payload->subspan(3);
       if (record.format != SLUICE_FORMAT_JSON && is_utf8(as_text(*record.payload))) record.format = SLUICE_FORMAT_JSON;
     }
+    if (awaits_origin(event) && record.format == SLUICE_FORMAT_JSON) record.format = SLUICE_FORMAT_TEXT;
     const std::size_t bytes = stored_bytes(record);
     if (bytes > entry::kRecordBytesMax) {
       return fail(Errc::kLimit,

@@ -35,9 +35,14 @@ Value& Event::metadata(Arena& arena) {
   loaded_metadata.append(arena, "key", source->key ? string_or_bytes(as_text(*source->key)) : Value());
   loaded_metadata.append(arena, "headers", headers);
   const TimestampUs time = source->origin_timestamp.value() != 0 ? source->origin_timestamp : read_at;
-  loaded_metadata.append(arena, "timestamp", Value::integer(arena, time.value()));
+  loaded_metadata.append(arena, "timestamp", Value::integer(arena, (own_time.value() != 0 ? own_time : time).value()));
   loaded_metadata.append(arena, "topic", Value::string(source_topic));
   return loaded_metadata;
+}
+
+void Event::set_time(TimestampUs time, Arena& arena) {
+  own_time = time;
+  if (loaded_metadata.is(Kind::kObject)) loaded_metadata.set(arena, "timestamp", Value::integer(arena, time.value()));
 }
 
 Result<std::string_view> Event::payload_text(Arena& arena) const {
@@ -55,6 +60,7 @@ Event Event::with_value(Value payload, Arena& arena) const {
 }
 
 Result<void> Event::store_metadata(Output& output, Arena& arena) const {
+  if (own_time.value() != 0) output.record.origin_timestamp = own_time;
   if (loaded_metadata.is(Kind::kNull)) return {};
   output.record.key.reset();
   output.record.headers = {};
@@ -73,7 +79,7 @@ Result<void> Event::store_metadata(Output& output, Arena& arena) const {
     } else if (name == "timestamp") {
       const auto time = item.to_int64();
       if (!time) return fail(Errc::kDecode, "$timestamp must be an integer in microseconds; set it with a timestamp transform");
-      if (source->origin_timestamp.value() != 0 || *time != read_at.value()) output.record.origin_timestamp = TimestampUs(*time);
+      if (output.record.origin_timestamp.value() != 0 || *time != read_at.value()) output.record.origin_timestamp = TimestampUs(*time);
     } else if (name == "topic" && item.text() != source_topic) {
       SLUICE_CHECK(check_topic(item.text()));
       output.topic = item.text();

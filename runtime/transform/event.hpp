@@ -11,7 +11,9 @@ struct Event {
   std::string_view source_topic{};
   TimestampUs read_at{};  // stands in for a missing origin time
   Value value{};
-  Value loaded_metadata{};  // null until metadata() is called
+  Value loaded_metadata{};        // null until metadata() is called
+  TimestampUs own_time{};         // replaces the origin time until metadata() is called; see set_time()
+  std::string_view added_time{};  // the text that EventRule has written to the time field
   bool tombstone = false;
   bool builtin_input = false;   // decoded as auto, json, text or raw
   bool modified = false;        // a step may have changed the payload
@@ -19,9 +21,12 @@ struct Event {
   bool outbox_message = false;  // the payload is an application's message, and no longer a row
   bool completed = false;       // EventRule has added the time and the origin
   bool holds_line = false;      // EventRule has moved the text to `message`, and no parser has read it
+  bool is_repeatable = false;   // see RunOptions
 
   // The object {key, headers, timestamp, topic}. Header names may repeat in it.
   Value& metadata(Arena& arena);
+  // Sets $timestamp, without loading the metadata.
+  void set_time(TimestampUs time, Arena& arena);
   // The payload as one line: as it was written if no step has changed it, otherwise as to_text() gives it.
   [[nodiscard]] Result<std::string_view> payload_text(Arena& arena) const;
   // A copy with another payload and its own metadata.

@@ -48,6 +48,13 @@ Result<TimeZone> TimeZone::load(std::string_view name) {
   return loaded;
 }
 
+TimeZone TimeZone::local() {
+  TimeZone loaded;
+  loaded.zone_ = std::make_shared<const cctz::time_zone>(cctz::local_time_zone());
+  loaded.name_ = loaded.zone_->name();
+  return loaded;
+}
+
 TimeZone::Meanings TimeZone::meanings(std::int64_t local_seconds) const {
   if (!zone_) return {local_seconds, local_seconds};
   const auto found = zone_->lookup(cctz::civil_second(1970) + local_seconds);

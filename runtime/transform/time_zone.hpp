@@ -29,6 +29,8 @@ class TimeZone {
   TimeZone() = default;  // UTC
   // `name` is such as "Europe/Berlin", "UTC" or "+02:00". Only an IANA name needs the database.
   [[nodiscard]] static Result<TimeZone> load(std::string_view name);
+  // The zone of TZ or /etc/localtime, or else UTC.
+  [[nodiscard]] static TimeZone local();
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] Meanings meanings(std::int64_t local_seconds) const;

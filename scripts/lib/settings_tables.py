@@ -38,7 +38,7 @@ URL_PARTS = {"address", "brokers", "host", "port", "username", "password"}
 # Keys that a job, `sluice copy` or a Connect configuration sets, or that keep the behaviour of an earlier edition. A page does not name them.
 UNLISTED = {
     "accept_unlogged_risk", "acknowledge_gaps_before", "add_key_columns", "allow_approximation", "connect_schemas", "create_scope",
-    "csv.infer_types", "csv.survey",
+    "csv.infer_types", "csv.survey", "multiline.unwrap_containers",
     "default_id", "defer_tables", "detect_format", "detect_tables", "existing_files", "export", "export_codec", "export_columns",
     "export_compression", "export_file", "export_key", "failover_slot", "follow_description", "full_schema", "include_timestamp", "infer_types",
     "keep_existing_rows", "keep_types",
@@ -77,7 +77,7 @@ ADVANCED_IN = {
     "http_sink": ["body_prefix", "body_suffix", "compression", "idempotent", "items.*", "max_in_flight", "response.*", "retry_statuses"],
     "http_source": ["parameters_in"],
     "iceberg_sink": ["tls.*"],
-    "influxdb_sink": ["compression", "payload_field", "precision", "retention_policy"],
+    "influxdb_sink": ["point_time", "compression", "payload_field", "precision", "retention_policy"],
     "influxdb_source": ["retention_policy", "rows", "warn_of_repeats"],
     "kafka_sink": ["secret_properties"],
     "kafka_source": ["on_out_of_range", "partitioning", "secret_properties", "start_time"],

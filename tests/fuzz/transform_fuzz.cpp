@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // Feeds the input to every transform parser. If it has two lines, the first is also used as a list of transforms for the second.
 // Whatever is accepted must give JSON that reads back unchanged.
+#include <sluice/abi/record.h>
+
 #include <algorithm>
 #include <cstdlib>
 #include <sluice/utf8.hpp>
 
 #include "codec/value/json.hpp"
 #include "runtime/transform/chain.hpp"
+#include "runtime/transform/events/event_rule.hpp"
+#include "runtime/transform/events/log_line.hpp"
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/lookup/lookup_table.hpp"
 #include "runtime/transform/parsers/grok.hpp"
@@ -57,6 +61,32 @@ void fuzz_patterns(std::string_view pattern, std::string_view text) {
   }
 }
 
+constexpr std::string_view kLogEvents = R"({"origin":{"file":"$key"},"extend_objects":"logs","extend_parsed":true})";
+
+// A valid JSON line stays valid and keeps its own fields. A parser's event is valid JSON too.
+void fuzz_log_events(std::string_view text) {
+  RecordView record;
+  record.key = as_bytes(std::string_view("app.log"));
+  record.payload = as_bytes(text);
+  record.format = SLUICE_FORMAT_TEXT;
+  Arena arena;
+  static const auto kRule = EventRule::for_sink(kLogEvents);
+  const RecordView extended = kRule->apply(record, TimestampUs(1), arena);
+  if (const auto line = parse_json(text, arena); line && line->is(Kind::kObject)) {
+    const auto event = parse_json(as_text(*extended.payload), arena);
+    if (!event || find_in_any_case(*event, "file") == nullptr || find_in_any_case(*event, "timestamp") == nullptr) std::abort();
+    for (const Field& field : line->fields()) {
+      if (event->find(field.name) == nullptr || event->find(field.name)->text() != field.value.text()) std::abort();
+    }
+  }
+  static const auto kChain = Chain::create(R"({"event":)" + std::string(kLogEvents) + R"(,"output_format":"json","transforms":[
+      {"type":"parse_container_log","on_error":"pass"},{"type":"parse_syslog","on_error":"pass"},
+      {"type":"parse_json","on_error":"pass"},{"type":"parse_logfmt","field":"message","target":".","on_error":"pass"}]})");
+  kChain.value()->run({&record, 1}, {.topic = "in"}, [](std::size_t, const Transformed& result) {
+    for (const Output& output : result.outputs) require_stable(as_text(*output.record.payload));
+  });
+}
+
 void fuzz_lookup_table(std::string_view bytes) {
   const auto table = LookupTable::read(bytes, {.key_column = "id"});
   if (table && !table->find("1").empty() && !std::ranges::all_of(table->find("1"), is_utf8)) std::abort();
@@ -83,6 +113,7 @@ void fuzz_chain(std::string_view steps, std::string_view payload) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   sluice::transform::fuzz_parsers(text);
+  sluice::transform::fuzz_log_events(text);
   sluice::transform::fuzz_lookup_table(text);
   if (const std::size_t end = text.find('\n'); end != std::string_view::npos) {
     sluice::transform::fuzz_patterns(text.substr(0, end), text.substr(end + 1));

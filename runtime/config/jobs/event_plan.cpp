@@ -18,16 +18,24 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::int64_t kFirstEventEdition = 3;
+constexpr std::int64_t kFirstParsedEventEdition = 4;
+constexpr std::string_view kSplitArrays = "split_arrays";
+constexpr std::string_view kTimeDigits = "time_digits";
+constexpr std::int64_t kUsualTimeDigits = 6;
 
 json::value member_or_null(const json::object& from, std::string_view key) {
   return from.contains(key) ? from.at(key) : json::value();
 }
 
+bool has_edition(const JobMember& member, std::int64_t first) {
+  const json::value edition = member_or_null(member.base, "edition");
+  return edition.is_int64() && edition.get_int64() >= first;
+}
+
 // Rows and changes have all their fields already.
 bool produces_events(const JobMember& source) {
   if (!source.event.is_null()) return source.event != false;
-  const json::value edition = member_or_null(source.base, "edition");
-  return edition.is_int64() && edition.get_int64() >= kFirstEventEdition && source.declaration.produces < RecordKind::kRows &&
+  return has_edition(source, kFirstEventEdition) && source.declaration.produces < RecordKind::kRows &&
          member_or_null(source.base, "event") != false;
 }
 
@@ -66,10 +74,36 @@ void list_origin_fields(const JobMember& sink, const json::object& rule, Planned
   }
 }
 
+// `file` has the derived steps.
+bool has_event_steps(const JobMember& member, const json::object& file) {
+  return member.has_transforms || (has_edition(member, kFirstParsedEventEdition) && parses_payload(member_or_null(file, "transforms")));
+}
+
 void store_event_rule(const JobMember& member, json::object rule, json::object& file) {
+  if (has_edition(member, kFirstParsedEventEdition) && has_event_steps(member, file)) rule.emplace("extend_parsed", true);
   // The schema of the output format would lack the added fields.
-  if (member.encodes_output) rule.stable_erase("extend_objects");
+  if (member.encodes_output) {
+    rule.stable_erase("extend_objects");
+    rule.stable_erase("extend_parsed");
+  }
   file["event"] = rule.empty() ? json::value(true) : json::value(std::move(rule));
+}
+
+// Arrays are split in the source if possible, so that each part has its own offset and dead letter. If some sink needs them whole, the
+// others split them for themselves, unless the source's steps must see the parts.
+void plan_array_split(const JobMember& source, const std::vector<JobMember>& sinks, const std::vector<RecordKind>& kinds,
+                      const json::object& rule, PlannedJob& plan) {
+  if (member_or_null(rule, kSplitArrays) != true || source.splits_payload || !produces_events(source)) return;
+  std::vector<json::object*> files;
+  for (std::size_t i = 0; i < sinks.size(); ++i) {
+    const bool declines = sinks[i].event.is_object() && member_or_null(sinks[i].event.get_object(), kSplitArrays) == false;
+    if (gets_events(source, sinks[i], kinds[i]) && !declines && !sinks[i].splits_payload) files.push_back(&plan.sinks[i].file);
+  }
+  if (files.size() == sinks.size() || (source.has_transforms && !files.empty())) files = {&plan.source};
+  for (json::object* const file : files) {
+    json::value& event = (*file)["event"];
+    (event.is_object() ? event.get_object() : event.emplace_object())[kSplitArrays] = true;
+  }
 }
 
 bool routes_to_sink(const ExpandedJob& part, std::size_t sink) {
@@ -84,17 +118,35 @@ bool routes_to_sink(const ExpandedJob& part, std::size_t sink) {
 
 }  // namespace
 
+bool parses_payload(const json::value& steps) {
+  return steps.is_array() && std::ranges::any_of(steps.get_array(), [](const json::value& step) {
+           if (!step.is_object()) return false;
+           const json::value type = member_or_null(step.get_object(), "type");
+           const json::value field = member_or_null(step.get_object(), "field");
+           return type.is_string() && type.get_string().starts_with("parse_") && (field.is_null() || field == ".");
+         });
+}
+
+bool is_parser_replaced(const JobOffer& offer, const JobMember& source, const JobMember& sink) {
+  return has_edition(source, kFirstParsedEventEdition) && (source.chooses_parser || sink.chooses_parser) &&
+         parses_payload(member_or_null(offer.file, "transforms"));
+}
+
 bool gets_events(const JobMember& source, const JobMember& sink, RecordKind kind) {
   if (!sink.event.is_null()) return sink.event != false;
   if (!produces_events(source) || kind == RecordKind::kChanges) return false;
   if (source.encodes_output || sink.encodes_output || stores_whole_payload(sink)) return false;
   const json::value declared = member_or_null(sink.base, "event");
-  return declared.is_null() ? kind != RecordKind::kBytes : declared != false;
+  const bool has_only_digits = declared.is_object() && declared.get_object().size() == 1 && declared.get_object().contains(kTimeDigits);
+  return declared.is_null() || has_only_digits ? kind != RecordKind::kBytes : declared != false;
 }
 
 void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, const std::vector<RecordKind>& kinds, PlannedJob& plan) {
-  json::object rule = event_rule_of_source(source, plan.source);
+  const json::object declared = event_rule_of_source(source, plan.source);
+  json::object rule = declared;
+  rule.stable_erase(kSplitArrays);
   bool needs_time = false;
+  std::int64_t time_digits = 0;  // the most that a sink takes
   for (std::size_t i = 0; i < sinks.size(); ++i) {
     const JobMember& sink = sinks[i];
     json::object& file = plan.sinks[i].file;
@@ -102,6 +154,8 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
     merge_patch(own, object_at(file, "event"));
     if (sink.event.is_object()) merge_patch(own, sink.event.get_object());
     needs_time = needs_time || member_or_null(own, "time") != "";
+    const json::value digits = member_or_null(own, kTimeDigits);
+    time_digits = std::max(time_digits, digits.is_int64() ? digits.get_int64() : kUsualTimeDigits);
     file.stable_erase("event");
     if (gets_events(source, sink, kinds[i])) {
       list_origin_fields(sink, own, plan.sinks[i]);
@@ -112,9 +166,11 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
     }
   }
   if (!needs_time) rule["time"] = "";
+  if (time_digits != kUsualTimeDigits) rule.emplace(kTimeDigits, time_digits);
   plan.source.stable_erase("event");
-  if (source.has_transforms && produces_events(source) && kinds.front() != RecordKind::kChanges)
+  if (has_event_steps(source, plan.source) && produces_events(source) && kinds.front() != RecordKind::kChanges)
     store_event_rule(source, std::move(rule), plan.source);
+  plan_array_split(source, sinks, kinds, declared, plan);
 }
 
 void unify_event_rules(std::vector<ExpandedJob>& parts) {

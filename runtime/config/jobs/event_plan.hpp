@@ -18,4 +18,9 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
 // Each part has one source and the same sinks. A sink whose rule differs among them gets a rule for each source's topic.
 void unify_event_rules(std::vector<ExpandedJob>& parts);
 
+// Whether a list of steps has a parser of the whole payload.
+[[nodiscard]] bool parses_payload(const boost::json::value& steps);
+// Whether an offer's parser gives way to the user's own steps, as it does from edition 4.
+[[nodiscard]] bool is_parser_replaced(const JobOffer& offer, const JobMember& source, const JobMember& sink);
+
 }  // namespace sluice::config

@@ -13,6 +13,7 @@
 #include "runtime/config/jobs/planner.hpp"
 #include "runtime/config/jobs/several_sources.hpp"
 #include "runtime/config/jobs/table_variant.hpp"
+#include "runtime/config/jobs/unused_times.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/transform_config.hpp"
@@ -78,7 +79,8 @@ void add_derived(Tree& document, json::object derived) {
                 [](const TreeMember& member) { return member.key == "event" && tree_to_json(member.value) == true; });
   const json::value written = tree_to_json(document).as_object()["transforms"];
   if (json::value* const steps = derived.if_contains("transforms"); steps != nullptr && steps->is_array() && written.is_array()) {
-    const auto repeated = std::ranges::remove_if(steps->get_array(), [&](const json::value& step) {
+    const auto repeated = std::ranges::remove_if(steps->get_array(), [&](json::value step) {
+      if (step.is_object()) step.get_object().erase("when");
       return std::ranges::any_of(written.get_array(), [&](const json::value& own) {
         return own.is_object() && step.is_object() && has_settings(own.get_object(), step.get_object());
       });
@@ -89,6 +91,14 @@ void add_derived(Tree& document, json::object derived) {
   if (const Tree* steps = tree.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr)
     append_steps(document, *steps->get<Tree::Array>(), {});
   merge_below(document, tree);
+}
+
+bool has_payload_split(const Tree& document) {
+  const Tree* const written = document.find("transforms");
+  const auto* const steps = written != nullptr ? written->get<Tree::Array>() : nullptr;
+  return steps != nullptr && std::ranges::any_of(*steps, [](const Tree& step) {
+           return string_at(step, "type") == "split" && (step.find("field") == nullptr || string_at(step, "field") == ".");
+         });
 }
 
 Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, const PluginConnector& plugin, const Tree& document,
@@ -103,10 +113,13 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
   json::object written = member.settings;
   if (document.find("output_format") != nullptr) written["output_format"] = true;  // for `unless`
   member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, written, source);
+  const json::value steps = tree_to_json(document).as_object()["transforms"];
+  member.chooses_parser = parses_payload(steps) || (steps.is_array() ? steps.get_array().empty() : end.is_source && job.refuses_parser);
   if (const Tree* const event = document.find("event")) member.event = tree_to_json(*event);
   const std::string format = string_at(document, "output_format");
   member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";
   member.keeps_whole_rows = transform::keeps_whole_rows(json::serialize(tree_to_json(document)));
+  member.splits_payload = has_payload_split(document);
   member.base["edition"] = job.edition;
   return member;
 }
@@ -176,10 +189,8 @@ class SharedTables {
 std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
                                                   SharedTables& shared, std::vector<Finding>& findings) {
   ExpandedJob out;
-  JobSpec spec{.unique_name = "sluice_" + job.name,
-               .topic_defaults = topic_defaults_of(job, daemon),
-               .owns_stream = true,
-               .edition = job.edition};
+  JobSpec spec{
+      .unique_name = "sluice_" + job.name, .topic_defaults = topic_defaults_of(job, daemon), .owns_stream = true, .edition = job.edition};
   for (const JobFile::End& end : job.ends) {
     const bool is_source = &end == &job.ends.front();
     const auto plugin =
@@ -228,6 +239,8 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
     add_derived(sink, plan->sinks[i].file);
     if (plan->sinks[i].needs_partial_rows) shared.add_sink(i + 1);
     if (!plan->sinks[i].note.empty()) out.notes.insert(plan->sinks[i].note);
+    if (job.edition < 4)
+      report_unused_time(spec.source.connector, out.connectors.front(), spec.sinks[i].connector, sink, findings, out.notes);
     if (job.edition < 3 && replaces_rows_by_default(spec.sinks[i], plan->sinks[i])) out.replacing_sinks.insert(spec.sinks[i].key);
     for (const auto& setting : plan->sinks[i].rewritten_settings) {
       Tree& written = *sink.find("plugin_config")->find(setting.key());

@@ -111,6 +111,7 @@ std::optional<JobFile> read_job_file(const Tree& document, std::vector<Finding>&
   }
   if (const Tree* steps = document.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr) {
     job.transforms = *steps->get<Tree::Array>();
+    job.refuses_parser = job.transforms.empty();
   } else if (steps != nullptr) {
     findings.push_back(error_at(steps->origin, "write each step as a [[transforms]] table"));
   }

@@ -26,6 +26,7 @@ struct JobFile {
   bool names_edition = false;
   std::vector<End> ends{};  // at least one source, then at least one sink
   Tree::Array transforms{};
+  bool refuses_parser = false;  // the file has `transforms = []`
   Tree topic{};
   Origin origin{};
 

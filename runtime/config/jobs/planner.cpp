@@ -180,7 +180,7 @@ Result<SinkTerms> agree_terms(const JobMember& source, const JobMember& sink, co
   std::erase_if(terms.offers, [&](const std::string& name) {
     const auto offer = source.declaration.offers.find(name);
     return offer == source.declaration.offers.end() || (offer->second.sends_changes && kind != RecordKind::kChanges) ||
-           contradicts(settings_of(offer->second.file), layout);
+           contradicts(settings_of(offer->second.file), layout) || is_parser_replaced(offer->second, source, sink);
   });
   return terms;
 }

@@ -20,10 +20,12 @@ struct JobMember {
   boost::json::object base{};      // the part of a connector file that the derived settings start from
   boost::json::object settings{};  // the plugin settings that the user chose; the plan adapts to them but does not contain them
   bool has_transforms = false;     // of the user
+  bool chooses_parser = false;     // the user's steps parse the whole payload, or are an empty list
   std::string unique_suffix{};     // keeps the unique names of several sources or sinks apart
   boost::json::value event{};      // the user's setting, or null
   bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
   bool keeps_whole_rows = true;    // the user's steps and formats; see transform::keeps_whole_rows()
+  bool splits_payload = false;     // the user has a `split` step for the whole payload
   bool shares_table = false;       // a sink may write the records of several sources to one table
 };
 

@@ -11,6 +11,7 @@
 
 #include "codec/value/json.hpp"
 #include "runtime/transform/event.hpp"
+#include "runtime/transform/events/log_line.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -25,20 +26,11 @@ std::string_view trimmed_payload(std::string_view text) {
   return text.substr(0, text.find_last_not_of(kPayloadBlanks) + 1);
 }
 
-char folded_letter(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
 // A log line is never parsed, unless it is in brackets.
 bool may_be_bare_value(std::string_view text, bool is_labelled_text) {
   if (text.starts_with('[')) return text.ends_with(']');
   if (is_labelled_text || text.empty()) return false;
   return (text.starts_with('"') && text.ends_with('"')) || text == "true" || text == "false" || text == "null" || is_json_number(text);
-}
-
-// False only if the JSON text certainly has no such field.
-bool may_have_field(std::string_view json, std::string_view name) {
-  return json.contains("\\u") || json.contains("\\/") || !std::ranges::search(json, name, {}, folded_letter, folded_letter).empty();
 }
 
 bool has_builtin_format(const RecordView& record) {
@@ -73,18 +65,28 @@ Configured<EventRule> EventRule::read(const Value& setting) {
   if (!setting.is_true() && !setting.is(Kind::kObject))
     return std::unexpected(ConfigError{"/event", R"(write true, false or a table such as { time = "received_at" })"});
   static const Keys kEventKeys{optional_key("time", KeyKind::kString, R"("timestamp")"),
+                               ranged_key("time_digits", KeyKind::kInteger, "6", 1, 9),
                                optional_key("origin", KeyKind::kAny),
                                optional_key("topics", KeyKind::kAny),
-                               optional_key("extend_objects", KeyKind::kBool, "false"),
+                               optional_key("extend_objects", KeyKind::kAny),
+                               optional_key("extend_parsed", KeyKind::kBool, "false"),
                                optional_key("skip_blank_lines", KeyKind::kBool, "false"),
+                               optional_key("split_arrays", KeyKind::kBool, "false"),
                                optional_key("steps_only", KeyKind::kBool, "false")};
   Options options(setting.is_true() ? Value::object() : setting, "/event");
   options.declare(kEventKeys);
   EventRule rule;
   rule.time_field_ = options.text("time");
+  rule.time_digits_ = static_cast<std::size_t>(options.integer("time_digits"));
   rule.read_origin(options);
-  rule.extends_objects_ = options.flag("extend_objects");
+  const Value objects = options.get("extend_objects");
+  rule.extends_objects_ = objects.is_true();
+  rule.extends_log_lines_ = objects.text() == "logs";
+  if (!objects.is(Kind::kNull) && !objects.is(Kind::kBool) && !rule.extends_log_lines_)
+    options.reject("extend_objects", R"(write true, false or "logs")");
+  rule.extends_parsed_ = options.flag("extend_parsed");
   rule.skips_blank_lines_ = options.flag("skip_blank_lines");
+  rule.splits_arrays_ = options.flag("split_arrays");
   rule.is_for_steps_only_ = options.flag("steps_only");
   const Value topics = options.get("topics");
   if (!topics.is(Kind::kNull) && !topics.is(Kind::kObject)) options.reject("topics", "write a table with a rule for each topic");
@@ -123,6 +125,16 @@ std::unique_ptr<EventRule> EventRule::for_sink(std::string_view setting_json) {
 EventRule& EventRule::of_topic(std::string_view topic) {
   const auto found = std::ranges::find(topic_rules_, topic, &EventRule::topic_);
   return found != topic_rules_.end() ? *found : *this;
+}
+
+bool EventRule::splits_arrays_in_any_topic() const {
+  return splits_arrays_ || std::ranges::any_of(topic_rules_, &EventRule::splits_arrays);
+}
+
+bool EventRule::extends_as_log_line(const RecordView& record) const {
+  if (!extends_log_lines_ || record.format != SLUICE_FORMAT_TEXT) return false;
+  const auto path = record.headers.find(kFilePathHeader);
+  return !path || is_log_path(as_text(*path));
 }
 
 bool EventRule::reads_key() const {
@@ -167,37 +179,52 @@ Value EventRule::wrap(const Value& content, Arena& arena) {
   return object;
 }
 
-void EventRule::complete(Value& object, const RecordView& record, TimestampUs stored_at, Arena& arena) {
-  const auto lacks = [&](std::string_view name) {
-    return std::ranges::none_of(object.fields(),
-                                [&](const Field& field) { return std::ranges::equal(field.name, name, {}, folded_letter, folded_letter); });
-  };
-  if (!time_field_.empty() && lacks(time_field_)) {
-    const std::int64_t time = record.origin_timestamp.value() != 0 ? record.origin_timestamp.value() : stored_at.value();
-    if (std::exchange(printed_us_, time) != time) printed_time_ = us_to_rfc3339(time);
-    object.append(arena, time_field_, Value::string(arena.copy(printed_time_)));
+std::string_view EventRule::print_time(std::int64_t time_us) {
+  if (std::exchange(printed_us_, time_us) != time_us) printed_time_ = shorten_time(us_to_rfc3339(time_us));
+  return printed_time_;
+}
+
+std::string EventRule::shorten_time(std::string time) const {
+  const std::size_t dot = time.find('.');
+  if (dot == std::string::npos) return time;
+  const std::size_t end = std::min(time.find_first_not_of("0123456789", dot + 1), time.size());
+  if (const std::size_t kept = dot + 1 + time_digits_; kept < end) time.erase(kept, end - kept);
+  return time;
+}
+
+std::string_view EventRule::complete(Value& object, bool is_line, const RecordView& record, TimestampUs stored_at, Arena& arena) {
+  std::string_view time;
+  if (!time_field_.empty() && find_in_any_case(object, time_field_) == nullptr) {
+    time = arena.copy(print_time((record.origin_timestamp.value() != 0 ? record.origin_timestamp : stored_at).value()));
+    object.append(arena, time_field_, Value::string(time));
   }
   for (const OriginField& field : origin_) {
     auto found = origin_header(record, field.header.empty() ? kSourceKeyHeader : std::string_view(field.header));
     if (!found && field.header.empty()) found = record.key;
-    if (found && lacks(field.name)) object.append(arena, field.name, string_or_bytes(as_text(*found)));
+    if (found && (is_line || find_in_any_case(object, field.name) == nullptr))
+      add_beside(object, {field.name, string_or_bytes(as_text(*found))}, arena);
   }
+  return time;
 }
 
-// Inserts the fields before the closing brace. The object is parsed only if its text contains one of their names.
-bool EventRule::render_extended(const RecordView& record, TimestampUs stored_at, Arena& arena) {
+std::string_view EventRule::update_time(Value& object, std::string_view added, std::int64_t time_us, Arena& arena) {
+  if (added.empty() || print_time(time_us) == added) return added;
+  Value* const field = object.find(time_field_);
+  if (field == nullptr || field->text() != added) return {};
+  *field = Value::string(arena.copy(printed_time_));
+  return field->text();
+}
+
+// Inserts the fields before the closing brace, without decoding the object.
+bool EventRule::render_extended(RecordView& record, bool is_line, TimestampUs stored_at, Arena& arena) {
   const std::string_view text = trimmed_payload(as_text(*record.payload));
-  if (!text.ends_with('}')) return false;
+  auto outline = outline_of_object(text, arena);
+  if (!outline) return false;
+  if (is_line && record.origin_timestamp.value() == 0) record.origin_timestamp = time_of_line(*outline).value_or(TimestampUs());
+  const std::size_t own = outline->fields().size();
+  complete(*outline, is_line, record, stored_at, arena);
   Value added = Value::object();
-  complete(added, record, stored_at, arena);
-  if (std::ranges::any_of(added.fields(), [&](const Field& field) { return may_have_field(text, field.name); })) {
-    auto object = parse_json(text, arena);
-    if (!object) return false;
-    const std::size_t own = object->fields().size();
-    complete(*object, record, stored_at, arena);
-    added = Value::object();
-    for (const Field& field : object->fields().subspan(own)) added.append(arena, field.name, field.value);
-  }
+  for (const Field& field : outline->fields().subspan(own)) added.append(arena, field.name, field.value);
   if (added.fields().empty()) return false;
   const std::string_view head = trimmed_payload(text.substr(0, text.size() - 1));
   if (head == "{") return write_json(added, json_).has_value();
@@ -212,16 +239,17 @@ RecordView EventRule::apply(const RecordView& record, TimestampUs stored_at, Are
   RecordView out = record;
   out.format = SLUICE_FORMAT_JSON;
   const bool is_object = starts_like_object(as_text(*record.payload));
-  if (is_object && !extends(record)) return out;
+  const bool is_line = is_object && extends_as_log_line(record);
+  if (is_object && !is_line && !extends_unmarked(record)) return out;
   json_.clear();
   scratch_.reset();
   if (is_object) {
-    if (!render_extended(record, stored_at, scratch_)) return out;
+    if (!render_extended(out, is_line, stored_at, scratch_)) return out;
   } else {
     const std::optional<Value> content = bare_content(record, scratch_);
     if (!content) return record;
     Value event = wrap(*content, scratch_);
-    complete(event, record, stored_at, scratch_);
+    complete(event, /*is_line=*/false, record, stored_at, scratch_);
     if (!write_json(event, json_)) return record;
   }
   out.payload = as_bytes(arena.copy(json_));

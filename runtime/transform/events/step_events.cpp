@@ -6,13 +6,21 @@
 #include <optional>
 #include <utility>
 
+#include "runtime/transform/events/line_parsing.hpp"
+#include "runtime/transform/events/log_line.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
+#include "runtime/transform/steps/record_facts.hpp"
 
 namespace sluice::transform {
 namespace {
 
 bool is_masking_type(std::string_view type) {
   return type == "mask" || type == "hash";
+}
+
+// These steps replace the payload with parts of it, and each part then becomes an event.
+bool is_splitting_type(std::string_view type) {
+  return type == "split" || type == "unwrap_envelope" || type == "route_outbox";
 }
 
 void add_event_header(Event& event, std::string_view name, Value value, Arena& arena) {
@@ -29,7 +37,8 @@ class StepEvents::Adapter final : public Step {
 
   Result<void> apply(Event& event, Arena& arena, Events& out) override {
     const EventRule& rule = events_.rule_.of_topic(event.source_topic);
-    if (event.value.is(Kind::kObject) && !rule.extends(*event.source)) return step_->apply(event, arena, out);
+    const auto is_extended = [&] { return event.completed ? rule.extends_unmarked(*event.source) : rule.extends(*event.source); };
+    if (event.value.is(Kind::kObject) && !is_extended()) return step_->apply(event, arena, out);
     const bool saves_key = sets_key_ && rule.reads_key();
     if (const Value* const key = saves_key ? event.metadata(arena).find("key") : nullptr)
       add_event_header(event, kSourceKeyHeader, *key, arena);
@@ -43,7 +52,7 @@ class StepEvents::Adapter final : public Step {
         result.value = payload;
         result.modified = was_modified;
         result.completed = result.holds_line = false;
-      } else if (rule.extends(*result.source)) {
+      } else if (rule.extends_unmarked(*result.source)) {
         add_event_header(result, kCompleteEventHeader, Value::string("1"), arena);
       }
     }
@@ -66,7 +75,9 @@ StepEvents::StepEvents(EventRule rule, const Value& steps) : rule_(std::move(rul
   for (const Value& step : steps.items()) {
     const Value* const type = step.find("type");
     const Value* const fields = step.find("fields");
-    if (type == nullptr || fields == nullptr) continue;
+    if (type == nullptr) continue;
+    replaces_payload_ = replaces_payload_ || is_splitting_type(type->text()) || type->text() == "jq" || type->text() == "python";
+    if (fields == nullptr) continue;
     has_mask_ = has_mask_ || is_masking_type(type->text());
     if (type->text() != "rename_fields") continue;
     // An added field would make the rename fail.
@@ -87,8 +98,8 @@ bool StepEvents::is_needed(std::string_view type, std::span<const std::shared_pt
 
 StepPtr StepEvents::adapt(StepPtr step, Options& options, std::size_t condition_paths) {
   const std::string_view type = options.text("type");
-  // These steps replace the payload with parts of it, and each part then becomes an event.
-  if (!step || type == "split" || type == "unwrap_envelope" || type == "route_outbox") return step;
+  if (!step || is_splitting_type(type)) return step;
+  step = adapt_line_parser(std::move(step), options, *this);
   const bool merges_result = (type.starts_with("parse_") || type == "lookup") && options.text("field") != ".";
   const bool needs_event = is_needed(type, std::span(options.watches()).subspan(condition_paths), merges_result);
   const bool sets_key = type == "set_key";
@@ -105,6 +116,11 @@ bool StepEvents::make_event(Event& event, Arena& arena) {
   // Earlier steps may have masked the key or a header.
   Output current{.record = *event.source, .topic = event.source_topic};
   if (!event.store_metadata(current, arena)) return false;
+  const bool is_line = is_object && rule.extends_as_log_line(*event.source);
+  if (const auto time = is_line && current.record.origin_timestamp.value() == 0 ? time_of_line(event.value) : std::nullopt) {
+    event.set_time(*time, arena);
+    current.record.origin_timestamp = *time;
+  }
   if (!is_object) {
     const bool is_as_read = event.builtin_input && !event.modified;
     const std::optional<Value> content = is_as_read ? rule.bare_content(*event.source, arena) : std::optional(event.value);
@@ -113,9 +129,31 @@ bool StepEvents::make_event(Event& event, Arena& arena) {
     event.value = EventRule::wrap(*content, arena);
     event.holds_line = content->is(Kind::kString);
   }
-  rule.complete(event.value, current.record, event.read_at, arena);
+  event.added_time = rule.complete(event.value, is_line, current.record, event.read_at, arena);
   event.completed = true;
   return true;
+}
+
+void StepEvents::complete_parsed(Event& event, Arena& arena) {
+  EventRule& rule = rule_.of_topic(event.source_topic);
+  Output current{.record = *event.source, .topic = event.source_topic};
+  if (!event.store_metadata(current, arena)) return;  // the chain reports it when it encodes the record
+  event.added_time = rule.complete(event.value, /*is_line=*/true, current.record, event.read_at, arena);
+  event.completed = true;
+  if (rule.extends_unmarked(*event.source)) add_event_header(event, kCompleteEventHeader, Value::string("1"), arena);
+}
+
+void StepEvents::update_time(Event& event, Arena& arena) {
+  EventRule& rule = rule_.of_topic(event.source_topic);
+  if (rule.extends_parsed()) event.added_time = rule.update_time(event.value, event.added_time, record_time_us(event), arena);
+}
+
+void StepEvents::finish(Event& event, Arena& arena) {
+  // Only a parser, which updates the field itself, sets the time without loading the metadata.
+  if (event.completed && event.loaded_metadata.is(Kind::kObject)) update_time(event, arena);
+  if (!event.completed && !replaces_payload_ && event.value.is(Kind::kObject) &&
+      rule_.of_topic(event.source_topic).extends_as_log_line(*event.source))
+    make_event(event, arena);
 }
 
 }  // namespace sluice::transform

@@ -23,6 +23,12 @@ class StepEvents {
   [[nodiscard]] StepPtr adapt(StepPtr step, Options& options, std::size_t condition_paths);
   // Replaces the payload with the event. Returns false if there is nothing to replace.
   bool make_event(Event& event, Arena& arena);
+  // Adds the time and the origin to the object that a parser has made of the whole payload.
+  void complete_parsed(Event& event, Arena& arena);
+  // Makes the event's time field follow a change of $timestamp.
+  void update_time(Event& event, Arena& arena);
+  // Call it for an event that the steps have modified, after the last one.
+  void finish(Event& event, Arena& arena);
   [[nodiscard]] EventRule& rule() { return rule_; }
 
  private:
@@ -30,6 +36,7 @@ class StepEvents {
 
   EventRule rule_;
   bool has_mask_ = false;
+  bool replaces_payload_ = false;  // a step, such as jq, decides all fields of its result
 };
 
 }  // namespace sluice::transform

@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 
+#include <array>
 #include <cctype>
 
 #include "runtime/transform/pattern.hpp"
@@ -77,13 +78,20 @@ bool starts_like_a_sentence(std::string_view text) {
   return matched_prefix(kSentence, text) > 0;
 }
 
+// An application's own log has its level after the time.
+bool is_log_level(std::string_view word) {
+  constexpr std::array<std::string_view, 10> kLevels{"TRACE",   "DEBUG", "INFO",     "NOTICE", "WARN",
+                                                     "WARNING", "ERROR", "CRITICAL", "SEVERE", "FATAL"};
+  return std::ranges::find(kLevels, word) != kLevels.end();
+}
+
 void take_syslog_host(Scanner& line, SyslogHost host, SyslogHeader& header) {
   Scanner in = line;
   const std::string_view word = in.word();
   const bool has_tag = is_at_syslog_tag(in);
   // A relay writes `source@host` or `host/relay`.
   const bool fits = is_syslog_name(word, has_tag ? "._-@/" : "._-", has_tag) || word == "(none)" || is_ipv6_host(word);
-  if (!fits || (word != "-" && word.find_first_not_of("._-@/") == std::string_view::npos)) return;
+  if (!fits || is_log_level(word) || (word != "-" && word.find_first_not_of("._-@/") == std::string_view::npos)) return;
   if (host == SyslogHost::kOptional && !has_tag && (word.size() == line.rest.size() || starts_like_a_sentence(line.rest))) return;
   header.hostname = word;
   line = in;

@@ -11,6 +11,7 @@ namespace sluice::transform {
 [[nodiscard]] inline std::int64_t record_time_us(const Event& event) {
   const Value* const current = event.loaded_metadata.find("timestamp");
   if (const auto time = current != nullptr ? current->to_int64() : std::nullopt) return *time;
+  if (event.own_time.value() != 0) return event.own_time.value();
   return (event.source->origin_timestamp.value() != 0 ? event.source->origin_timestamp : event.read_at).value();
 }
 

@@ -95,7 +95,7 @@ class Testbed(contextlib.ExitStack):
 
     @cached_property
     def json_lines(self) -> Path:
-        return self.export("orders.log", "row_to_json(orders)")
+        return self.export("orders.rows", "row_to_json(orders)")  # a log would get two more columns
 
     @cached_property
     def csv_digest(self) -> str:

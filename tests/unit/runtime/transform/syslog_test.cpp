@@ -68,6 +68,11 @@ TEST(Syslog, TextIsNeitherAHostNameNorATag) {
   EXPECT_EQ(syslog_parts("<13>Mar  1 10:00:00 disk error: full", /*has_hostname=*/false), "Mar  1 10:00:00||||disk error: full");
 }
 
+TEST(Syslog, ALogLevelIsNoHostName) {
+  check_whole_lines({{"2026-03-01 10:00:00,123 INFO [main] started", "2026-03-01 10:00:00,123||||INFO [main] started"},
+                     {"<13>Mar  1 10:00:00 ERROR db: gone", "Mar  1 10:00:00||||ERROR db: gone"}});
+}
+
 TEST(Syslog, AYearOrZoneBelongsToTheTime) {
   check_whole_lines({{"<14>Mar  1 10:00:00 2025 wlc1 authmgr[34]: x", "Mar  1 10:00:00 2025|wlc1|authmgr|34|x"},
                      {"<14>Mar  1 10:00:00 CEST 2025 sw1 app: x", "Mar  1 10:00:00 CEST 2025|sw1|app||x"},
