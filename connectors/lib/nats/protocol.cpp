@@ -116,8 +116,8 @@ bool is_subject(std::string_view text, bool allow_wildcards) {
   while (!text.empty()) {
     const std::string_view token = take_until(text, ".");
     if (allow_wildcards && (token == "*" || (token == ">" && text.empty()))) continue;
-    if (token.empty() || std::ranges::any_of(token, [](unsigned char c) { return c <= ' ' || c == 0x7f || c == '*' || c == '>'; }))
-      return false;
+    if (token.empty() || token == "*" || token == ">") return false;
+    if (std::ranges::any_of(token, [](unsigned char c) { return c <= ' ' || c == 0x7f; })) return false;
   }
   return true;
 }

@@ -42,6 +42,7 @@ struct Delivery {
 [[nodiscard]] std::optional<Delivery> parse_delivery(std::string_view reply);
 
 [[nodiscard]] std::optional<std::uint64_t> parse_number(std::string_view digits);
+// Only a whole token is a wildcard, so `orders*` is a plain name.
 [[nodiscard]] bool is_subject(std::string_view text, bool allow_wildcards = false);
 
 }  // namespace sluice::nats

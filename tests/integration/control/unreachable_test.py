@@ -23,9 +23,11 @@ CASES = {
     "hanging_port": (r"could not be sent: .*(Timeout was reached|timed out)", r"check host and port in the URL, a firewall that drops packets"),
     "silent_server": (r"no response to the request: .*timed out", r"whether the server hangs"),
     "unauthorized": (r"the server answered 401", r"check the credentials in the configuration"),
-    "not_found": (r"the server answered 404", r"check the path of the URL.*set probe to"),
+    "not_found": (r"the server answered 404", r"check the path of the URL"),
     "self_signed": (r"could not be sent: .*self[- ]signed certificate", r"name the file of .* in ca_file"),
 }
+# A server that can be reached may refuse only the connectivity check.
+NOT_FAILED = {"silent_server": "warning", "unauthorized": "warning", "not_found": "ok"}
 
 
 class Server(QuietServer):
@@ -120,7 +122,7 @@ class Unreachable(unittest.TestCase):
             self.assertEqual(findings[f"connector {key}"]["result"], "ok", findings[f"connector {key}"])
         for key in CASES:
             row = findings[f"connector {key}"]
-            self.assertEqual(row["result"], "failed", row)
+            self.assertEqual(row["result"], NOT_FAILED.get(key, "failed"), row)
             self.assert_told(key, row["detail"], row["hint"], "doctor --json")
 
         self.daemon.start()

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-#include "connectors/sinks/influxdb_sink/src/settings.hpp"
+#include "connectors/sources/http_source/src/settings.hpp"
 #include "connectors/sinks/clickhouse_sink/src/clickhouse_sink.hpp"
 #include "connectors/sinks/elasticsearch_sink/src/elasticsearch_sink.hpp"
-#include "connectors/sources/http_source/src/settings.hpp"
+#include "connectors/sinks/influxdb_sink/src/influxdb_sink.hpp"
 #include "proxied_server.hpp"
 
 namespace sluice::http_test {
@@ -73,6 +73,17 @@ TEST(HttpSettingsTest, AnApiKeyNeedsNoMonitorPrivilege) {
   testing::SinkOf<elasticsearch_sink::ElasticsearchSink> sink;
   EXPECT_FALSE(sink->open(R"({"index": "a", "api_key": "k", "url": )" + json_string(server.url()) + "}"));
   EXPECT_EQ(server.seen().at(0).header("authorization"), "ApiKey k");
+}
+
+TEST(HttpSettingsTest, AServerThatRefusesOnlyTheConnectivityCheckOpens) {
+  for (const int status : {403, 404}) {
+    const testing::LoopbackServer server([=](const HttpSeen&) { return HttpReply{status, "not for this path"}; });
+    testing::SinkOf<elasticsearch_sink::ElasticsearchSink> sink;
+    EXPECT_FALSE(sink->open(R"({"index": "a", "url": )" + json_string(server.url()) + "}")) << status;
+  }
+  const testing::LoopbackServer server([](const HttpSeen&) { return HttpReply{400, "no data"}; });
+  testing::SinkOf<influxdb_sink::InfluxdbSink> sink;
+  EXPECT_FALSE(sink->open(R"({"database": "d", "url": )" + json_string(server.url()) + "}"));
 }
 
 template <typename Sink>

@@ -73,6 +73,8 @@ TEST(Offline, NatsFrames) {
   for (const char* text : {"HTTP/1.1 400\r\n", "MSG\r\n", "MSG a 1 99999999999\r\n", "HMSG a 1 2 1\r\n", "MSG a 1 1\r\nabc"}) {
     EXPECT_THROW((void)nats::parse_frame(text), ConnectorError) << text;
   }
+  for (const char* subject : {"orders*", "a.>b.*c"}) EXPECT_TRUE(nats::is_subject(subject)) << subject;
+  for (const char* subject : {"a.*", "a.>", "a..b", "a* 0\r\n\r\nPING", "a\tb"}) EXPECT_FALSE(nats::is_subject(subject)) << subject;
   for (const char* reply : {"$JS.ACK.s.c.1.42.7.5000.0", "$JS.ACK.domain.hash.s.c.1.42.7.5000.0.token"}) {
     EXPECT_EQ(nats::parse_delivery(reply).value().sequence, 42U);
     EXPECT_EQ(nats::parse_delivery(reply).value().timestamp_us, 5);

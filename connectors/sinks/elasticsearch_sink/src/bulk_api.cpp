@@ -90,8 +90,9 @@ JsonValue BulkApi::parse(const HttpResult& response) {
 
 void BulkApi::probe() {
   const HttpResult& response = cluster_.send("GET", "/");
-  // The user is authenticated, but lacks the monitor privilege, which writing does not need.
-  if (response.status == 403 && response.body.find("cluster:monitor/main") != std::string::npos) return;
+  // Writing needs neither the monitor privilege, nor a proxy or access policy that admits this request.
+  const bool is_refused = response.status == 403 || response.status == 404 || response.status == 405;
+  if (is_refused && response.body.find("index_not_found_exception") == std::string::npos) return;
   if (!parse(response)["version"].exists()) throw_http_error(response, "give the server's base URL, without an index");
 }
 

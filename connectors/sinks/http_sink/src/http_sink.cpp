@@ -17,6 +17,7 @@ namespace {
 
 constexpr const char* kProbeCondition = "http.probe";
 constexpr std::size_t kExcerptBytes = 300;
+constexpr Duration kProbeResponseTime = std::chrono::seconds(5);
 constexpr Duration kPacedWriteTime = std::chrono::seconds(2);
 // Of an answer that is only shown, and of one whose items are read.
 constexpr Size kMaxAnswer = 64 * kKiB;
@@ -48,44 +49,38 @@ const HttpResult& HttpSink::send_probe() {
   pacer_.acquire();
   std::vector<HttpHeader> headers = merge_http_headers(config_.headers, {});
   if (const Secret& login = login_.authorization(); !login.empty()) headers.push_back({"Authorization", login.reveal()});
+  const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+  const std::uint64_t limit_ns = time_after_ns(static_cast<std::uint64_t>(now.count()), config_.connect_timeout + kProbeResponseTime);
   const HttpResult& result = client_->perform({.method = name_of(config_.probe),
                                                .url = url_.fixed_part(),
                                                .headers = headers,
-                                               .deadline_ns = context_.deadline_ns(),
+                                               .deadline_ns = std::min(context_.deadline_ns(), limit_ns),
                                                .needs_response_body = false});
   const HttpResult& answer = login_.mask(result, masked_);
   pacer_.record(answer);
   return answer;
 }
 
+// Fails only if no request can be sent. An endpoint may treat the probe in any way, and still accept records.
 void HttpSink::probe() {
-  const std::string_view method = name_of(config_.probe);
   const HttpResult& first = send_probe();
   const HttpResult& answer = first.status == 401 && login_.replace_token() ? send_probe() : first;
-  std::optional<Outcome> outcome = http_outcome(answer, true);
+  const std::optional<Outcome> outcome = http_outcome(answer, true);
   if (!outcome) return;
   if (outcome->outcome_class == OutcomeClass::kCancelled) throw CancelledError();
-  if (answer.end == HttpEnd::kAnswered) {
-    if (answer.status == 500) {
-      probe_warned_ = true;
-      context_.set_condition(
-          {.code = kProbeCondition,
-           .subject = {},
-           .severity = Severity::kWarning,
-           .text = fmt::format("the connectivity check {} {} returned 500", method, shown_url_),
-           .hint = "check the health of the endpoint; records are sent anyway, since it may only fail on an empty request"});
-    }
-    // Other statuses may only mean that the endpoint does not support the method, or needs a body.
-    const bool is_down = answer.status >= 502 && answer.status <= 504;
-    if (!url_.is_constant()) blame_record_url(*outcome);
-    const bool redirects_directory = !url_.is_constant() && answer.status / 100 == 3;
-    if (!is_down && (outcome->scope == OutcomeScope::kRecord || answer.status == 405 || redirects_directory)) return;
-    if (!outcome->hint.empty()) outcome->hint += "; ";
-    outcome->hint +=
-        fmt::format("if the endpoint rejects {} but accepts {}, set probe to another method or to none", method, name_of(config_.method));
-  }
-  throw ConnectorError(outcome->code, fmt::format("{} {}: {}", method, shown_url_, outcome->text),
-                       {.hint = outcome->hint, .http_status = outcome->http_status, .retry_after = outcome->retry_after});
+  const std::string text = fmt::format("{} {}: {}", name_of(config_.probe), shown_url_, outcome->text);
+  if (answer.end == HttpEnd::kNotSent) throw ConnectorError(outcome->code, text, {.hint = outcome->hint});
+  const int status = answer.end == HttpEnd::kAnswered ? answer.status : 0;
+  const bool is_fault = status == 0 || status == 401 || status == 407 || status == 500 || (status >= 502 && status <= 504);
+  // Healthy endpoints that have only a POST route respond with 403 or 404, as do wrong URLs.
+  const bool may_be_fault = outcome->scope == OutcomeScope::kConnector && status != 405 && url_.is_constant();
+  if (!is_fault && !may_be_fault) return;
+  probe_warned_ = true;
+  context_.set_condition({.code = kProbeCondition,
+                          .subject = {},
+                          .severity = is_fault ? Severity::kWarning : Severity::kInfo,
+                          .text = fmt::format("{}; records are sent anyway, with {}", text, name_of(config_.method)),
+                          .hint = outcome->hint});
 }
 
 void HttpSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {

@@ -13,9 +13,8 @@ constexpr sluice::Code kHttpSinkCodes[] = {
      "after the failed one, unless you raise `max_in_flight`."},
     {"http.no_payload", sluice::CodeKind::kInvalidInput, "A record without payload cannot be sent in this mode."},
     {"http.probe", sluice::CodeKind::kRetry,
-     "The connectivity check returned status 500. The sink sends records anyway, and its first write clears the condition. The sink does "
-     "wait if the check ends without a response, with a redirect, or with the status 401 to 404, 407, 410, 421, 426 or 502 to 504. If "
-     "`url` has a placeholder, the check requests the directory before it, which need not exist."},
+     "The connectivity check got an error status or no response. The sink sends records anyway, and its first write clears the condition. "
+     "It is only a notice for a status such as 403 or 404, which an endpoint without a HEAD route returns too."},
     {"http.unreadable_items", sluice::CodeKind::kRetry, "The per-item results in the response could not be parsed as configured."},
 };
 

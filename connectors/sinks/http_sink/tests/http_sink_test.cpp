@@ -356,33 +356,26 @@ TEST_F(HttpSinkProbe, SendsTheHeadersAndNoRecord) {
   EXPECT_EQ(seen[0].body, "");
 }
 
-TEST_F(HttpSinkProbe, OnlyAnswersThatRecordsWouldGetTooStopTheOpening) {
+TEST_F(HttpSinkProbe, NoStatusWithholdsTheFirstRecord) {
   int status = 0;
-  serve([&](const HttpSeen&) { return HttpReply{.status = status}; });
-  for (const int good : {204, 400, 405, 429, 500, 501}) {
-    status = good;
+  serve([&](const HttpSeen& request) { return HttpReply{.status = request.method == "POST" ? 200 : status}; });
+  const std::set<int> faults{401, 500, 502, 503};
+  for (const int each : {204, 301, 400, 401, 402, 403, 404, 405, 410, 500, 501, 502, 503}) {
+    status = each;
     testing::SinkOf<HttpSink> sink;
-    EXPECT_FALSE(sink->open("{\"url\": \"" + server_->url("/in") + "\"}")) << status;
-  }
-  for (const int bad : {301, 401, 402, 403, 404, 410, 502, 503}) {
-    status = bad;
-    testing::SinkOf<HttpSink> sink;
-    const std::optional<Outcome> failure = sink->open("{\"url\": \"" + server_->url("/in") + R"(", "probe": "GET"})");
-    ASSERT_TRUE(failure) << status;
-    EXPECT_EQ(failure->scope, OutcomeScope::kConnector);
-    EXPECT_EQ(failure->outcome_class, OutcomeClass::kTransient);
-    EXPECT_EQ(failure->http_status, status);
-    EXPECT_NE(failure->text.find("GET "), std::string::npos) << failure->text;
-    EXPECT_NE(failure->hint.find("set probe to"), std::string::npos) << failure->hint;
+    ASSERT_FALSE(sink->open("{\"url\": \"" + server_->url("/in") + "\"}")) << status;
+    const auto is_warning = [](const auto& condition) { return condition.severity == Severity::kWarning; };
+    EXPECT_EQ(std::ranges::any_of(sink.host().conditions(), is_warning), faults.contains(status)) << status;
+    sink->assign({testing::TestPartition{}});
+    EXPECT_EQ(sink->write({}, Payloads{"a"}).durable_next, 1U) << status;
+    EXPECT_TRUE(sink.host().conditions().empty()) << status;
   }
 }
 
-TEST_F(HttpSinkProbe, NoAnswerIsTheConnectorsFailureWithItsFix) {
+TEST_F(HttpSinkProbe, OnlyAFailureToConnectStopsTheOpening) {
   serve([](const HttpSeen&) { return HttpReply{.action = HttpReply::Action::kHang}; });
-  const std::optional<Outcome> hanging = sink_->open("{\"url\": \"" + server_->url("/in") + R"(", "timeout": "100ms"})");
-  ASSERT_TRUE(hanging);
-  EXPECT_EQ(hanging->scope, OutcomeScope::kConnector);
-  EXPECT_NE(hanging->hint.find("hangs"), std::string::npos) << hanging->hint;
+  ASSERT_FALSE(sink_->open("{\"url\": \"" + server_->url("/in") + R"(", "timeout": "100ms"})"));
+  EXPECT_EQ(sink_.host().conditions().size(), 1U);
   const std::string url = server_->url("/in");
   server_.reset();
   testing::SinkOf<HttpSink> sink;

@@ -37,32 +37,18 @@ class HttpSinkOptions : public ::testing::Test {
   [[nodiscard]] std::string last_body() const { return server_.seen().back().body; }
 
   std::atomic<int> status_{200};
-  std::atomic<int> unavailable_for_{0};
-  testing::LoopbackServer server_{
-      [this](const testing::HttpSeen&) { return testing::HttpReply{.status = unavailable_for_-- > 0 ? 503 : status_.load()}; }};
+  testing::LoopbackServer server_{[this](const testing::HttpSeen&) { return testing::HttpReply{.status = status_.load()}; }};
   testing::SinkOf<HttpSink> sink_;
   testing::TestPartition part_;
 };
 
-TEST_F(HttpSinkOptions, OpenRetriesByTheConnectPolicy) {
-  unavailable_for_ = 3;
-  start(R"("connect": {"max_attempts": 4, "base_delay": "1ms"})");
-  EXPECT_EQ(server_.seen().size(), 4U);
-  EXPECT_EQ(sink_.host().retries().size(), 3U);
-}
-
-TEST_F(HttpSinkOptions, OpenHandsOverToTheHostAfterTheLastAttempt) {
-  status_ = 503;
-  const Outcome failure = open(R"("connect": {"max_attempts": 2, "base_delay": "1ms"})").value_or(Outcome{});
+TEST_F(HttpSinkOptions, OpenRetriesByTheConnectPolicyAndThenHandsOverToTheHost) {
+  const std::string closed = testing::LoopbackServer([](const testing::HttpSeen&) { return testing::HttpReply{}; }).url();
+  const Outcome failure =
+      sink_->open(R"({"connect": {"max_attempts": 4, "base_delay": "1ms"}, "url": ")" + closed + "\"}").value_or(Outcome{});
   EXPECT_EQ(failure.outcome_class, OutcomeClass::kTransient);
   EXPECT_EQ(failure.scope, OutcomeScope::kConnector);
-  EXPECT_EQ(server_.seen().size(), 2U);
-}
-
-TEST_F(HttpSinkOptions, OpenDoesNotRetryWrongCredentials) {
-  status_ = 401;
-  EXPECT_TRUE(open(R"("connect": {"max_attempts": 5})"));
-  EXPECT_EQ(server_.seen().size(), 1U);
+  EXPECT_EQ(sink_.host().retries().size(), 3U);
 }
 
 TEST_F(HttpSinkOptions, ProbeWarnsOfStatus500UntilRecordsAreSent) {

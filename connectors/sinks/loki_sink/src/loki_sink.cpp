@@ -29,6 +29,9 @@ constexpr std::string_view kPushPath = "/loki/api/v1/push";
 constexpr std::int64_t kSecondsMax = 9'000'000'000;  // in nanoseconds, it fits into 64 bits
 constexpr std::size_t kKnownStreamsMax = 10'000;
 constexpr std::uint64_t kUnlabelledLinesMax = 100;  // a few lines, such as a stack trace, may lack a field
+constexpr const char* kOldEntryHint =
+    "If the entry is too old, raise Loki's reject_old_samples_max_age. If it is too far behind, add a label to `labels` that starts a new "
+    "stream. Then retry the dead letters.";
 
 constexpr Code kCodes[] = {
     {"loki.empty_label", CodeKind::kInvalidInput,
@@ -94,12 +97,12 @@ class LokiSink final : public ChunkedSink {
     }
   }
 
-  // An empty push needs the same permission as a real one. Loki 3 responds with 422.
+  // An empty push needs the same permission as a real one. A server may refuse it for being empty, as Loki 3 does with 422.
   void open() override {
     try {
       post({});
     } catch (const OutcomeError& error) {
-      if (error.outcome().http_status != 422) throw;
+      if (error.outcome().http_status != 400 && error.outcome().http_status != 422) throw;
     }
   }
 
@@ -117,8 +120,10 @@ class LokiSink final : public ChunkedSink {
     try {
       post(streams);
     } catch (const OutcomeError& error) {
-      if (records.size() == 1 && error.outcome().http_status == 400) limits_.note_rejected(measures);
-      throw;
+      if (records.size() > 1 || error.outcome().http_status != 400) throw;
+      limits_.note_rejected(measures);
+      if (measures.age_ns <= kHalfWindowNs) throw;
+      throw RecordError(error.outcome().code, error.outcome().text, {.hint = kOldEntryHint, .http_status = 400});
     }
     if (records.size() == 1) limits_.note_accepted(measures);
     if (newest_ns_.size() > kKnownStreamsMax) newest_ns_.clear();

@@ -23,7 +23,7 @@ std::int64_t nanoseconds_of(Duration duration) {
 }
 
 void validate_name(const char* pointer, const std::string& name) {
-  if (!is_subject(name) || name.find_first_of("./\\") != std::string::npos) {
+  if (!is_subject(name) || name.find_first_of("./\\*>") != std::string::npos) {
     throw ConfigError(pointer, "\"" + name + "\" is not a valid JetStream name", "use no spaces, dots, slashes or wildcards");
   }
 }
@@ -51,8 +51,7 @@ void SourceSettings::validate() const {
   validate_name("/stream", stream);
   if (!consumer.empty()) validate_name("/consumer", consumer);
   if (!subject.empty() && !is_subject(subject, /*allow_wildcards=*/true)) {
-    throw ConfigError("/subject", "this is not a valid subject filter",
-                      "use no spaces; a wildcard must be a whole token, and > must be last");
+    throw ConfigError("/subject", "this is not a valid subject filter", "use no spaces or empty tokens; the wildcard > must be last");
   }
 }
 
