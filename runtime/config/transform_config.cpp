@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 
 #include <fmt/format.h>
 #include <boost/json/serialize.hpp>
@@ -22,6 +23,7 @@ namespace {
 
 constexpr std::size_t kChainErrorBytesMax = 2048;
 constexpr std::int64_t kFirstDescribingEdition = 3;
+constexpr std::int64_t kFirstStepDefaultsEdition = 4;
 
 transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file,
                                                                        const std::vector<std::string>& streams, bool is_sink) {
@@ -36,7 +38,7 @@ void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& s
     for (std::size_t i = 0; i < items->size(); ++i) collect_chain_secrets((*items)[i], item_path(path, i), secrets);
   } else if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) {
-      if (member.key == "fields" || member.key == "event") continue;  // its keys are the user's field names
+      if (member.key == "fields" || member.key == "fallback" || member.key == "event") continue;  // its keys are the user's field names
       if (is_secret_name(member.key)) {
         collect_secrets(member.value, {.kind = Kind::kAny, .is_secret = true}, member_path(path, member.key), secrets);
       } else {
@@ -69,16 +71,30 @@ void check_deduplicating_sink(const Tree& connector, std::vector<Finding>& findi
   }
 }
 
-// Returns the setting `event` if it is on and valid.
-const Tree* checked_event_setting(const Tree& connector, std::vector<Finding>& findings) {
+// Returns the rule of the setting `event` if that is on and valid.
+std::optional<transform::EventRule> checked_event_rule(const Tree& connector, std::vector<Finding>& findings) {
   const std::string text = event_setting(connector);
-  if (text.empty()) return nullptr;
-  const Tree* const setting = connector.find("event");
+  if (text.empty()) return std::nullopt;
   transform::Arena arena;
-  const auto rule = transform::EventRule::read(transform::parse_json(text, arena).value_or(transform::Value()));
-  if (rule) return setting;
-  findings.push_back(error_at(setting->origin, fmt::format("`{}`: {}", chain_key_path(rule.error().pointer), rule.error().message)));
-  return nullptr;
+  auto rule = transform::EventRule::read(transform::parse_json(text, arena).value_or(transform::Value()));
+  if (rule) return *std::move(rule);
+  findings.push_back(
+      error_at(connector.find("event")->origin, fmt::format("`{}`: {}", chain_key_path(rule.error().pointer), rule.error().message)));
+  return std::nullopt;
+}
+
+void add_step_defaults(Tree& chain) {
+  Tree* const written = chain.find("transforms");
+  auto* const steps = written != nullptr ? written->get<Tree::Array>() : nullptr;
+  if (steps == nullptr) return;
+  for (Tree& step : *steps) {
+    const std::string type = string_at(step, "type");
+    if (type != "add_fields" && type != "update_fields") continue;
+    boost::json::object defaults;
+    if (string_at(step, "mode") == "if_missing") defaults["replace_null"] = true;
+    if (step.find("computed") != nullptr) defaults["now_precision"] = "ms";  // every destination's times hold milliseconds
+    merge_below(step, json_to_tree(defaults, Tree(false, step.origin)));
+  }
 }
 
 }  // namespace
@@ -97,14 +113,16 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
     const auto* items = value->get<Tree::Array>();
     if (items == nullptr || !items->empty()) keys.push_back({.key = key, .key_origin = value->origin, .value = *value});
   }
-  const Tree* const event = checked_event_setting(connector, findings);
-  if (keys.empty()) return {};
-  if (event != nullptr) keys.push_back({.key = "event", .key_origin = event->origin, .value = *event});
+  const auto rule = checked_event_rule(connector, findings);
+  if (keys.empty() && !(rule && rule->splits_arrays_in_any_topic())) return {};
+  if (const Tree* const event = connector.find("event"); rule)
+    keys.push_back({.key = "event", .key_origin = event->origin, .value = *event});
   const Tree* const edition = connector.find("edition");
   const std::int64_t* const number = edition != nullptr ? edition->get<std::int64_t>() : nullptr;
   if (number != nullptr && *number >= kFirstDescribingEdition && std::ranges::count(keys, "transforms", &TreeMember::key) > 0)
     keys.push_back({.key = "describe_fields", .key_origin = edition->origin, .value = Tree(true, edition->origin)});
-  const Tree tree(std::move(keys), connector.origin);
+  Tree tree(std::move(keys), connector.origin);
+  if (number != nullptr && *number >= kFirstStepDefaultsEdition) add_step_defaults(tree);
   collect_chain_secrets(tree, "", secrets);
   PluginConfig written = to_plugin_config(tree, findings);
   if (!check_chain_modules(tree, findings)) return std::move(written.json);

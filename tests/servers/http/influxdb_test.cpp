@@ -102,8 +102,8 @@ TEST_F(Influxdb, KeepsNanosecondsAnd64BitIntegers) {
 TEST_F(Influxdb, APartialWriteRejectsOnlyTheDroppedPoints) {
   open(R"("database": "points")");
   EXPECT_THAT(rejected(send({R"({"v":1})", R"({"v":"x"})", R"({"v":2})", R"({"v":true})", R"({"v":9,"time":1})", R"({"v":3})"})),
-              ElementsAre(1, 3, 4));
-  EXPECT_THAT(server_.column("SELECT v FROM topic"), ElementsAre("1", "2", "3"));
+              ElementsAre(1, 3));
+  EXPECT_THAT(server_.column("SELECT v FROM topic"), ElementsAre("1", "2", "9", "3"));
   server_.query("CREATE RETENTION POLICY brief ON points DURATION 1h REPLICATION 1");
   open(R"("database": "points", "retention_policy": "brief", "time_field": "t")");
   EXPECT_THAT(rejected(send({R"({"v":1,"t":0})", R"({"v":2,"t":"2200-01-01T00:00:00Z"})"})), ElementsAre(0));

@@ -1,3 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(hiredis libmosquitto)  # for queue_connectors_test
 sluice_catalogue_test()
+sluice_python_test(Nats.jobs jobs_test.py)

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
+#include <cstdlib>
 #include <utility>
 
 #include <sluice/paging/bookmark.hpp>
@@ -12,6 +14,9 @@
 
 namespace sluice::influxdb_sink {
 namespace {
+
+// Flattening repeats names, so a small record could fill the memory.
+constexpr std::size_t kFlatBytesMax = std::size_t{32} << 20;
 
 std::string write_url_of(const Settings& settings) {
   std::string url = settings.endpoint(settings.bucket.empty() ? "/write" : "/api/v2/write");
@@ -42,9 +47,22 @@ JsonValue nested_member(JsonValue value, std::string_view path) {
   return value[path];
 }
 
+bool is_container(JsonValue value) {
+  return value.kind() == JsonKind::kArray || value.kind() == JsonKind::kObject;
+}
+
 std::string_view tag_value(const std::string& tag, JsonValue value) {
-  if (value.kind() != JsonKind::kArray && value.kind() != JsonKind::kObject) return value.text();
+  if (!is_container(value)) return value.text();
   throw RecordError("influxdb.rejected", "the tag " + tag + " is an array or an object");
+}
+
+// Many records share a time. The offset fills the digits below a millisecond, so that none overwrites another.
+std::int64_t distinct_point_time(std::int64_t time_us, std::uint64_t offset) {
+  constexpr std::int64_t kMillisecondNs = 1'000'000;
+  const std::int64_t time_ms = std::chrono::floor<std::chrono::milliseconds>(std::chrono::microseconds(time_us)).count();
+  if (std::abs(time_ms) >= INT64_MAX / kMillisecondNs)
+    throw RecordError("influxdb.rejected", "the record's time is outside the years 1678 to 2261");
+  return (time_ms * kMillisecondNs) + static_cast<std::int64_t>(offset % kMillisecondNs);
 }
 
 }  // namespace
@@ -62,10 +80,9 @@ InfluxdbSink::InfluxdbSink(Config config, Context& context)
 }
 
 void InfluxdbSink::open() {
-  // Unlike /ping, an empty write checks the credentials and the database. Some versions then complain that it is empty.
+  // Unlike /ping, an empty write checks the credentials and the database. Some servers then refuse it for being empty.
   const HttpResult& response = service_.send({.method = "POST", .url = write_url_});
-  const bool only_empty = response.body.find("requires points") != std::string::npos || response.body.find("empty") != std::string::npos;
-  if (response.status == 204 || (response.status == 400 && only_empty)) return;
+  if (response.status == 204 || response.status == 400 || response.status == 422) return;
   throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
 }
 
@@ -87,19 +104,81 @@ void InfluxdbSink::post(std::string_view lines) {
                     {.http_status = response.status});
 }
 
+void InfluxdbSink::add_value(std::string_view name, JsonValue value, NumberKind numbers) {
+  if (const auto tag = tags_.find(name); tag != tags_.end()) {
+    tag->second = tag_value(tag->first, value);
+    return;
+  }
+  fields_ += fields_.empty() ? ' ' : ',';
+  append_field(name, value, integer_fields_.contains(name) ? NumberKind::kInteger : numbers, fields_);
+}
+
+void InfluxdbSink::visit_scalars(JsonValue object, JsonValue value, const std::function<void(JsonValue)>& visit) {
+  if (!is_container(value)) {
+    const bool is_listed = path_ == time_field_ || tags_.contains(path_) || integer_fields_.contains(path_);
+    if (!value.is_null() && !(is_listed && nested_member(object, path_).exists())) visit(value);
+    return;
+  }
+  const std::size_t name_size = flat_name_.size();
+  const std::size_t path_size = path_.size();
+  std::size_t index = 0;
+  for (const JsonValue inner : value) {
+    const std::string key = value.kind() == JsonKind::kArray ? std::to_string(index++) : std::string(inner.key());
+    flat_name_.append("_").append(key);
+    path_.append(".").append(key);
+    visit_scalars(object, inner, visit);
+    flat_name_.resize(name_size);
+    path_.resize(path_size);
+  }
+}
+
+void InfluxdbSink::add_nested(JsonValue object, JsonValue member, std::string_view name) {
+  flat_name_ = path_ = member.key();
+  if (settings_.nested == Nested::kFlatten) {
+    return visit_scalars(object, member, [this](JsonValue value) {
+      if (fields_.size() > kFlatBytesMax) throw RecordError("influxdb.rejected", "the flattened record has more than 32 MiB");
+      add_value(new_names_.emplace_back(flat_name_), value, NumberKind::kFloat);
+    });
+  }
+  add_value(name, member, NumberKind::kFloat);
+  if (settings_.nested == Nested::kJson || has_hidden_number_) return;
+  visit_scalars(object, member, [this](JsonValue value) {
+    if (value.kind() != JsonKind::kNumber || std::exchange(has_hidden_number_, true)) return;
+    context_.raise_condition(
+        {.code = "influxdb.nested",
+         .text = "the number " + path_.substr(0, 100) + " is stored inside JSON text, which no query can aggregate",
+         .hint = R"(set `nested = "flatten"`, which is the default of edition 4, or `nested = "json"` to keep the text)"});
+  });
+}
+
+void InfluxdbSink::check_new_names(JsonValue object) {
+  const auto refuse = [](std::string_view name) {
+    throw RecordError("influxdb.rejected", "two values would get the name " + std::string(name.substr(0, 100)),
+                      {.hint = "rename one of them with a transform"});
+  };
+  std::ranges::sort(new_names_);
+  if (const auto twice = std::ranges::adjacent_find(new_names_); twice != new_names_.end()) refuse(*twice);
+  for (const JsonValue member : object) {
+    const bool is_stored =
+        !member.is_null() && member.key() != time_field_ && !(is_container(member) && settings_.nested == Nested::kFlatten);
+    if (is_stored && std::binary_search(new_names_.begin(), new_names_.end(), member.key())) refuse(member.key());
+  }
+}
+
 void InfluxdbSink::split_members(JsonValue object) {
   for (auto& tag : tags_) tag.second = {};
   fields_.clear();
+  new_names_.clear();
   for (const JsonValue member : object) {
     if (member.is_null() || (!time_field_.empty() && member.key() == time_field_) || source_point_.take(member)) continue;
-    if (const auto tag = tags_.find(member.key()); tag == tags_.end()) {
-      fields_ += fields_.empty() ? ' ' : ',';
-      const bool is_listed = integer_fields_.contains(member.key());
-      append_field(member.key(), member, is_listed ? NumberKind::kInteger : source_point_.number_kind(member), fields_);
+    const std::string_view name = is_reserved_key(member.key()) ? new_names_.emplace_back(member.key()) += '_' : member.key();
+    if (is_container(member) && !tags_.contains(name) && !integer_fields_.contains(name)) {
+      add_nested(object, member, name);
     } else {
-      tag->second = tag_value(tag->first, member);
+      add_value(name, member, source_point_.number_kind(member));
     }
   }
+  if (!new_names_.empty()) check_new_names(object);
   for (auto& [path, value] : tags_) {
     if (const JsonValue nested = nested_member(object, path); nested.exists()) value = tag_value(path, nested);
   }
@@ -112,8 +191,9 @@ void InfluxdbSink::split_members(JsonValue object) {
 }
 
 std::int64_t InfluxdbSink::time_of(const Record& record, JsonValue object) const {
-  // Records appended together share a timestamp. The offset fills the digits below a millisecond, so that none overwrites another.
-  if (time_field_.empty()) return record.timestamp_us() / 1000 * 1'000'000 + static_cast<std::int64_t>(record.offset() % 1'000'000);
+  if (time_field_.empty())
+    return distinct_point_time(settings_.point_time == PointTime::kOrigin ? record.event_time_us() : record.timestamp_us(),
+                               record.offset());
   const JsonValue nested = nested_member(object, time_field_);
   const std::string_view text = (nested.exists() ? nested : object[time_field_]).text();
   const int exponent = settings_.precision == Precision::kAuto ? likely_unit_exponent(text) : static_cast<int>(settings_.precision);

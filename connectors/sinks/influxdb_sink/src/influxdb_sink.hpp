@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include <sluice/name_template.hpp>
 #include <sluice/plugin.hpp>
@@ -19,13 +20,13 @@ namespace sluice::influxdb_sink {
 
 // Writes each record as one point whose series and time are the same on every attempt.
 //
-// Without time_field, a point's time is the millisecond at which the log stored the record, with the lower digits from the offset, and its
-// tag sluice_partition names the partition, as in plant/sensors/0. A retried dead letter gets the time and the tag of its place in the
+// Without time_field, a point's time is the millisecond of the record's time, with the lower digits from the offset, and its tag
+// sluice_partition names the partition, as in plant/sensors/0. A retried dead letter gets the offset and the tag of its place in the
 // dead-letter topic.
 //
 // A row of influxdb_source becomes the point that it was. The settings apply to its remaining members.
 //
-// An empty tag is left out. An object stays a field even if a dotted path such as host.name takes a tag from it.
+// An empty tag is left out. A nested value is named as by Telegraf, such as host_name, unless a setting lists its path host.name.
 class InfluxdbSink : public Sink {
  public:
   using Config = Settings;
@@ -50,6 +51,12 @@ class InfluxdbSink : public Sink {
   void encode(const Batch& batch, const Record& record, std::string& out);
   // Sorts the object's members into source_point_, tags_ and fields_.
   void split_members(JsonValue object);
+  void add_value(std::string_view name, JsonValue value, NumberKind numbers);
+  void add_nested(JsonValue object, JsonValue member, std::string_view name);
+  // Calls `visit` for each scalar in `value` that no setting takes by its path, with its name in flat_name_.
+  void visit_scalars(JsonValue object, JsonValue value, const std::function<void(JsonValue)>& visit);
+  // Throws RecordError if one of new_names_ stands for two values.
+  void check_new_names(JsonValue object);
   [[nodiscard]] std::int64_t time_of(const Record& record, JsonValue object) const;
   // Warns if an earlier record of the batch has this series and time, but another text. The same key makes it an update.
   void check_merge(const Record& record, JsonValue object, std::string_view series, std::int64_t time);
@@ -66,12 +73,16 @@ class InfluxdbSink : public Sink {
   std::string partition_;                          // of the batch being encoded, as an escaped tag value
   std::unordered_map<std::uint64_t, Text> texts_;  // of the batch, by the digest of their series, time and name
   bool has_merged_ = false;                        // since the sink was opened
+  bool has_hidden_number_ = false;
   // The parts of the point being encoded.
   std::string measurement_;
   SourcePoint source_point_;
-  std::string_view time_field_;  // empty if the time comes from the log
+  std::string_view time_field_;  // empty if the point gets the record's time
   std::map<std::string, std::string_view, std::less<>> tags_;
   std::string fields_;
+  std::vector<std::string> new_names_;  // of the values that were nested, or had a reserved name
+  std::string flat_name_;
+  std::string path_;
 };
 
 }  // namespace sluice::influxdb_sink

@@ -30,13 +30,15 @@ bool is_wide_integer(JsonValue number) {
 
 }  // namespace
 
+bool is_reserved_key(std::string_view name) {
+  return name == "time" || name == "_field" || name == "_measurement";
+}
+
 void append_name(NameKind kind, std::string_view name, std::string& out) {
   if (name.empty() || !is_utf8(name)) reject(name, "is empty or not UTF-8");
   // The server would drop these without an error.
   if (kind == NameKind::kMeasurement && name[0] == '#') reject(name, "would start a comment line");
-  if (kind == NameKind::kKey && (name == "time" || name == "_field" || name == "_measurement")) {
-    reject(name, "is a reserved name", "set time_field, or rename the field with a transform");
-  }
+  if (kind == NameKind::kKey && is_reserved_key(name)) reject(name, "is a reserved name", "rename the field with a transform");
   for (std::size_t i = 0; i < name.size(); ++i) {
     const char c = name[i];
     if (static_cast<unsigned char>(c) < ' ') reject(name, "contains a control character, which only a string field can hold");

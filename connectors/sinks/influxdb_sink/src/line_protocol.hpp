@@ -13,6 +13,8 @@ namespace sluice::influxdb_sink {
 enum class NameKind : std::uint8_t { kMeasurement, kKey, kTagValue };
 enum class NumberKind : std::uint8_t { kFloat, kInteger, kUnsigned };
 
+// Whether the server refuses or drops a field or tag with this name.
+[[nodiscard]] bool is_reserved_key(std::string_view name);
 void append_name(NameKind kind, std::string_view name, std::string& out);
 // Appends ",key=value".
 void append_tag(std::string_view key, std::string_view value, std::string& out);

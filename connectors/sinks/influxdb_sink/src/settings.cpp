@@ -19,9 +19,14 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("integer_fields", &Settings::integer_fields, {}, {.min = 0, .max = 1024},
              "Paths of the fields written as 64-bit integers. Other numbers are floats.");
   b.optional("time_field", &Settings::time_field, "", kName,
-             "Path of the field with the point's time, as Unix time or RFC 3339. Empty means the log append time.");
+             "Path of the field with the point's time, as Unix time or RFC 3339. Empty uses the record's time.");
+  b.optional("point_time", &Settings::point_time, PointTime::kLog,
+             "Without `time_field`: `origin` is the record's time, and `log` the time when Sluice stored the record.");
   b.optional("precision", &Settings::precision, Precision::kMilliseconds,
              "Unit of a Unix time in `time_field`. `auto` goes by its size, which is right from 1974 on.");
+  b.optional(
+      "nested", &Settings::nested, Nested::kWarn,
+      "`flatten` gives each value in an object or array a field. `json` stores JSON text; `warn` also warns if that hides a number.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 4096}, "API token.");
   bind_bulk_keys(b, 5 * kMiB);
 }

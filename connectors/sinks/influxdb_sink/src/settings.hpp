@@ -20,6 +20,16 @@ constexpr auto enum_names(Precision) {
                                              {"auto", Precision::kAuto}});
 }
 
+enum class PointTime : std::uint8_t { kLog, kOrigin };
+constexpr auto enum_names(PointTime /*unused*/) {
+  return std::to_array<EnumName<PointTime>>({{"log", PointTime::kLog}, {"origin", PointTime::kOrigin}});
+}
+
+enum class Nested : std::uint8_t { kFlatten, kJson, kWarn };
+constexpr auto enum_names(Nested) {
+  return std::to_array<EnumName<Nested>>({{"flatten", Nested::kFlatten}, {"json", Nested::kJson}, {"warn", Nested::kWarn}});
+}
+
 inline constexpr const char* kPartitionTag = "sluice_partition";
 
 struct Settings : BulkSettings {
@@ -31,7 +41,9 @@ struct Settings : BulkSettings {
   std::vector<std::string> tags{};
   std::vector<std::string> integer_fields{};
   std::string time_field{};
+  PointTime point_time = PointTime::kLog;
   Precision precision = Precision::kMilliseconds;
+  Nested nested = Nested::kWarn;
   Secret token{};
 
   static void bind(Binding<Settings>& b);
