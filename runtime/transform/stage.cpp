@@ -83,6 +83,7 @@ Stage Stage::read(Options& options, std::span<const Value> steps, std::size_t in
   if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
   stage.on_error = read_failure_rule(options, type);
+  stage.passes_partial_result = type == "cast";
   stage.hides = hides_data(type) && type != "keep_fields";
   const auto& watches = options.watches();
   // A step that only edits the tested field leaves an unchanged TOAST value alone, whatever the test says.
@@ -137,7 +138,8 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
   if (applied || on_error == FailureRule::kFail || applied.error().kind() == ErrorKind::kRetry || arena.over_limit()) return applied;
   out.resize(size);
   if (tolerated.empty() || tolerated.back().step != name) tolerated.push_back({name, applied.error(), on_error == FailureRule::kDrop});
-  if (on_error == FailureRule::kPass) mark_failed_step(out.emplace_back(original), name, arena);
+  if (on_error == FailureRule::kPass)
+    mark_failed_step(out.emplace_back(passes_partial_result && event.modified ? event : original), name, arena);
   return {};
 }
 

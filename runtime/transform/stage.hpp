@@ -24,6 +24,7 @@ struct Stage {
   MarkerRule markers = MarkerRule::kPass;
   FailureRule on_error = FailureRule::kFail;
   bool loses_markers = false;                          // it drops them, or routes the events by their payload
+  bool passes_partial_result = false;                  // with kPass, a failed step that has modified the event keeps its edits
   bool hides = false;                                  // the step hides sensitive data
   std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
   std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown

@@ -96,7 +96,10 @@ NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern,
       append_literal(pattern[0]);
       pattern.remove_prefix(1);
     } else if (closed) {
-      throw ConfigError(pointer, "unknown placeholder {" + name + "}", "use " + std::string(dialect.placeholders));
+      std::string hint = "use " + std::string(dialect.placeholders);
+      if (name.find('.') == std::string::npos && parse_placeholder("field." + name, dialect))
+        hint.append("; to route by a record's field, write {field.").append(name) += '}';
+      throw ConfigError(pointer, "unknown placeholder {" + name + "}", hint);
     } else {
       throw ConfigError(pointer, pattern[0] == '}' ? "the template has an unmatched brace" : "a placeholder has no closing brace",
                         doubled ? "write {{ or }} for a literal brace" : "");

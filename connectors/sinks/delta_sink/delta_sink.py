@@ -234,6 +234,7 @@ class DeltaSink(sluice.ChunkedSink[DeltaSettings]):
     job_declaration = """
         refuses = ["changes", "mongodb_source"]
         node_local_with = ["directory"]
+        fixed_names = ["table", "directory", "url"]
         start.plugin_config.url = "s3://lake/tables"
         accepts.objects.wants = ["columns"]
         defaults = [{ edition = 3, batching.flush_interval = "10s" }]

@@ -42,6 +42,8 @@ class DeclarationReader {
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
     out.node_local_with = texts(root, "node_local_with");
+    out.name_templates = texts(root, "name_templates");
+    out.fixed_names = texts(root, "fixed_names");
     json::object test = table(root, "test");
     out.test = {.settings = table(test, "plugin_config"), .creates = text(test, "creates"), .only_with = text(test, "only_with")};
     if (!test.empty()) note(fmt::format("[test] has no key `{}`", std::string_view(test.begin()->key())));

@@ -107,6 +107,8 @@ struct JobDeclaration {
   bool misses_late_rows = false;                     // the source does not read a row that is written at or before its cursor
   bool sends_deletes = false;                        // the source emits a tombstone for each deleted row
   std::vector<std::string> node_local_with{};        // settings that name local files
+  std::vector<std::string> name_templates{};         // settings whose plugin takes an unknown placeholder as text
+  std::vector<std::string> fixed_names{};            // settings whose plugin replaces no placeholder
   std::vector<JobDefaults> defaults{};
   JobUrl url{};
   std::vector<std::string> variants{};

@@ -9,6 +9,7 @@
 #include <string>
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 #include <boost/json.hpp>
 
 #include "core/base/checksum.hpp"
@@ -23,6 +24,7 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::int64_t kSafeguardsEdition = 3;
+constexpr std::int64_t kStrictNamesEdition = 4;
 
 // A string may hold a JSON object, as a tap's `config` does.
 json::object as_settings_table(const json::value& value) {
@@ -129,6 +131,38 @@ SourceOrigin source_origin(const PluginConnector& source, const JobDeclaration& 
   return origin;
 }
 
+// Returns the name in the first placeholder that the plugin would take as text, such as "level" for {level} or {{ level }}.
+std::string unreplaced_placeholder(const json::value& setting, bool is_template) {
+  static const RE2 kPlaceholder(R"(\{ *[.\[]?([@\pL_][\pL\d_.]*)\]? *\})");
+  static const RE2 kKnown(R"(\{(stream|topic|kafka_topic|plain_name|partition|key|date|year|month|day|hour|minute|(field|header)\..+)\})");
+  re2::StringPiece rest(setting.is_string() ? setting.get_string().c_str() : "");
+  for (std::array<re2::StringPiece, 2> match; kPlaceholder.Match(rest, 0, rest.size(), RE2::UNANCHORED, match.data(), 2);) {
+    if (!is_template || !RE2::FullMatch(match[0], kKnown)) return {match[1].data(), match[1].size()};
+    rest.remove_prefix(static_cast<std::size_t>(match[0].data() - rest.data()) + match[0].size());
+  }
+  return {};
+}
+
+void check_placeholders(const PluginConnector& plugin, const JobDeclaration& declaration, const json::object& written, Finding finding,
+                        std::vector<Finding>& findings) {
+  const json::object schemas = setting_schemas(plugin);
+  for (const bool is_template : {true, false}) {
+    for (const std::string& setting : is_template ? declaration.name_templates : declaration.fixed_names) {
+      const std::string name = unreplaced_placeholder(effective_setting(written, schemas, setting), is_template);
+      if (name.empty()) continue;
+      finding.message = is_template ? fmt::format(
+                                          "`{0}` has the unknown placeholder {{{1}}}, which would not be replaced; to route by a "
+                                          "record's field, write {{field.{1}}}",
+                                          setting, name)
+                                    : fmt::format(
+                                          "`{}` is not a template, so {{{}}} would not be replaced; to route by a record's field, "
+                                          "give each value a sink with a `filter` step",
+                                          setting, name);
+      findings.push_back(finding);
+    }
+  }
+}
+
 }  // namespace
 
 Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plugin, const Tree& connector, std::string_view settings_json,
@@ -138,6 +172,10 @@ Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plug
   const Tree* const written = connector.find("edition");
   const std::int64_t* const edition = written != nullptr ? written->get<std::int64_t>() : nullptr;
   const bool enforces = edition != nullptr && *edition >= kSafeguardsEdition;
+
+  const Severity of_placeholders = edition != nullptr && *edition >= kStrictNamesEdition ? Severity::kError : Severity::kWarning;
+  check_placeholders(plugin, declaration, as_settings_table(json::value(written_json)),
+                     {.severity = of_placeholders, .origin = connector.origin, .message = {}}, findings);
 
   Safeguards out;
   if (plugin.type == ConnectorType::kSource)

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "core/base/checksum.hpp"
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
 #include "runtime/base/text.hpp"
@@ -25,10 +26,14 @@ struct Assignment {
   bool nests = false;  // copies "a.b" to a.b, so the target must not match the dotted name
 };
 
+std::int64_t current_time_us(const Event& event) {
+  return (event.is_repeatable ? event.read_at : system_clock().wall()).value();
+}
+
 // RFC 9562.
-std::string new_uuid(std::uint64_t version) {
-  U128 bits = system_random().next_u128();
-  if (version == 7) bits.high = static_cast<std::uint64_t>(system_clock().wall().value() / 1000) << 16 | (bits.high & 0xFFFF);
+std::string new_uuid(std::uint64_t version, const Event& event, Arena& arena) {
+  U128 bits = event.is_repeatable ? xxh3_128(as_bytes(to_text(event.value, arena).value_or(""))) : system_random().next_u128();
+  if (version == 7) bits.high = static_cast<std::uint64_t>(current_time_us(event) / 1000) << 16 | (bits.high & 0xFFFF);
   bits.high = (bits.high & ~std::uint64_t{0xF000}) | version << 12;
   bits.low = bits.low >> 2 | std::uint64_t{1} << 63;
   std::string text = to_hex(bits);
@@ -44,10 +49,13 @@ ValueProducer computed_value(std::string_view name, Options& options) {
   }
   if (name == "record_id") return [](Event& event, Arena& arena) { return Value::string(arena.copy(to_hex(event.source->id))); };
   if (name.starts_with("uuid")) {
-    return [version = name == "uuid_v4" ? 4U : 7U](Event&, Arena& arena) { return Value::string(arena.copy(new_uuid(version))); };
+    return [version = name == "uuid_v4" ? 4U : 7U](Event& event, Arena& arena) {
+      return Value::string(arena.copy(new_uuid(version, event, arena)));
+    };
   }
-  return [format = TimeFormat(name == "now" ? "rfc3339" : name.substr(4))](Event&, Arena& arena) {
-    const std::int64_t now = system_clock().wall().value();
+  const std::int64_t unit_us = name == "now" && options.text("now_precision") == "ms" ? 1000 : 1;
+  return [format = TimeFormat(name == "now" ? "rfc3339" : name.substr(4)), unit_us](Event& event, Arena& arena) {
+    const std::int64_t now = current_time_us(event) / unit_us * unit_us;
     return format.write({now / 1'000'000, now % 1'000'000 * 1000}, arena);
   };
 }
@@ -84,12 +92,13 @@ std::vector<Assignment> read_assignments(Options& options) {
 
 StepPtr assigning_step(Options& options) {
   const std::string_view mode = options.text("mode");
-  return editing_step([all = read_assignments(options), always = mode == "always", if_exists = mode == "if_exists"](
-                          Event& event, Arena& arena) -> Result<void> {
+  return editing_step([all = read_assignments(options), if_missing = mode == "if_missing", if_exists = mode == "if_exists",
+                       replaces_null = options.flag("replace_null")](Event& event, Arena& arena) -> Result<void> {
     for (const auto& [target, produce, nests] : all) {
       SLUICE_CHECK(target.check_payload(event, arena));
       if (target.skips(event) || (if_exists && target.find(event, arena) == nullptr)) continue;
-      if (!always && !if_exists && target.peek(event, arena) != nullptr) continue;
+      const Value* const present = if_missing ? target.peek(event, arena) : nullptr;
+      if (present != nullptr && !(replaces_null && present->is(Kind::kNull))) continue;
       SLUICE_TRY(const auto value, produce(event, arena));
       if (value) SLUICE_CHECK(nests ? target.create(event, arena, *value) : target.set(event, arena, *value));
       SLUICE_CHECK(check_memory(arena));
@@ -248,8 +257,10 @@ StepPtr make_flatten(Options& options) {
 StepTypes field_steps() {
   using enum config::Kind;
   const auto assignment_keys = [](std::vector<std::string> modes) {
-    return Keys{choice_key("mode", std::move(modes)), optional_key("fields", kMap), optional_key("computed", kMap),
-                optional_key("copy", kMap), optional_key("templates", kMap)};
+    return Keys{choice_key("mode", std::move(modes)),     optional_key("fields", kMap),
+                optional_key("computed", kMap),           optional_key("copy", kMap),
+                optional_key("templates", kMap),          optional_key("replace_null", kBool, "false"),
+                choice_key("now_precision", {"us", "ms"})};
   };
   return {
       {"add_fields", assignment_keys({"always", "if_exists", "if_missing"}), from_options(assigning_step)},

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <functional>
 #include <sluice/utf8.hpp>
 
 #include "codec/value/decimal.hpp"
@@ -96,15 +97,60 @@ std::shared_ptr<EVP_MAC_CTX> keyed_sha256(std::string_view secret) {
   return context && EVP_MAC_init(context.get(), key, secret.size(), parameters.data()) == 1 ? context : nullptr;
 }
 
+Conversion with_fallback(Conversion convert, const Value& fallback, Options& options) {
+  Arena scratch;
+  const auto text = to_text(fallback, scratch);
+  if (fallback.is_container() || !text || (convert && !convert(*text, scratch))) {
+    options.reject("fallback", R"(a fallback must have the type of its field; "" gives null for a number or boolean)");
+    return convert;
+  }
+  return [convert = std::move(convert), other = std::string(*text)](std::string_view value, Arena& arena) {
+    const Result<Value> converted = convert(value, arena);
+    return converted ? converted : convert(arena.copy(other), arena);
+  };
+}
+
+// Converts every value that it can, and fails with the first error. After an error, the event is marked as modified only if this step
+// has converted a value.
+struct Caster {
+  std::vector<std::pair<Path, Conversion>> casts{};
+
+  Result<void> operator()(Event& event, Arena& arena) const {
+    Result<void> result;
+    bool has_converted = false;
+    for (const auto& cast : casts) {
+      const auto visit = [&](Value& value) -> Result<void> {
+        auto converted = convert_value(cast.second, value, arena);
+        has_converted = has_converted || converted;
+        if (converted || arena.over_limit()) return converted;
+        if (result) result = fail(Errc::kDecode, fmt::format("field '{}': {}", cast.first.text(), converted.error().message()));
+        return {};
+      };
+      const auto walked = cast.first.update(event, arena, std::cref(visit));
+      if (!walked && result) result = walked;
+    }
+    if (!result) event.modified = has_converted;
+    return result;
+  }
+};
+
 StepPtr make_cast(Options& options) {
-  std::vector<std::pair<Path, Conversion>> casts;
+  Caster caster;
+  auto& casts = caster.casts;
   for (const auto& [path, type] : read_path_table(options, "fields", Path::Matches::kMany))
     casts.emplace_back(path, find_cast(type.text(), options));
   if (casts.empty()) options.reject("fields", R"("fields" must map fields to types, such as { status = "integer" })");
-  return editing_step([casts](Event& event, Arena& arena) -> Result<void> {
-    for (const auto& [path, convert] : casts) SLUICE_CHECK(convert_matches(path, convert, event, arena));
-    return {};
-  });
+  const std::size_t watched = options.watches().size();
+  for (const auto& [path, fallback] : read_path_table(options, "fallback", Path::Matches::kMany)) {
+    const auto cast = std::ranges::find(casts, path.text(), [](const auto& each) { return each.first.text(); });
+    if (cast == casts.end()) {
+      options.reject("fallback", fmt::format(R"('{}' is not in "fields")", path.text()));
+    } else {
+      cast->second = with_fallback(std::move(cast->second), fallback, options);
+    }
+  }
+  options.watches().resize(watched);  // these paths only name others
+  return editing_step(std::move(caster));
 }
 
 StepPtr make_hash(Options& options) {
@@ -135,7 +181,7 @@ Result<Value> cast_text(std::string_view text, std::string_view type, Arena& are
 StepTypes value_steps() {
   using enum config::Kind;
   return {
-      {"cast", {required_key("fields", kMap)}, from_options(make_cast)},
+      {"cast", {required_key("fields", kMap), optional_key("fallback", kMap)}, from_options(make_cast)},
       {"mask",
        {optional_key("replacement", kString, R"("***")"), ranged_key("keep_last", kInteger, "0", 0, 64), optional_key("pattern"),
         choice_key("field_names", {"auto", "mask", "keep"}), required_key("fields", kArray)},
