@@ -204,6 +204,8 @@ class ConnectorReader {
       plugin_config_.json = "{}";  // its secret files need not exist on this host
       std::erase_if(*tree.get<Tree::Table>(), is_chain_key);
       secret_files.clear();
+    } else if (plugin && purpose == ReadFor::kDryRun) {
+      read_for_dry_run(*plugin, plugin_tree);
     } else if (plugin) {
       read_plugin_config(*plugin, plugin_tree);
     } else {
@@ -216,7 +218,7 @@ class ConnectorReader {
     const Safeguards safeguards =
         plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, written_config_json_, reading_.findings) : Safeguards();
     const bool node_local = plugin && (plugin->node_local || safeguards.has_local_setting);
-    check_pinned_node(daemon_, tree, node_local, keys, reading_.findings);
+    if (purpose != ReadFor::kDryRun) check_pinned_node(daemon_, tree, node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     if (daemon_.kafka) check_on_kafka(*daemon_.kafka, tree, reading_.findings);
@@ -423,6 +425,20 @@ class ConnectorReader {
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
   }
 
+  // An unreadable reference in the plugin's settings stays as it is written. Any other setting with one is left out, unless a step uses it.
+  void read_for_dry_run(const PluginConnector& plugin, Tree& settings) {
+    const std::string written = boost::json::serialize(tree_to_json(settings));
+    std::vector<Finding> earlier = reading_.findings;
+    read_plugin_config(plugin, settings);
+    reading_.findings = std::move(earlier);
+    if (!plugin_config_.json.starts_with('{')) plugin_config_.json = written;
+    std::erase_if(*reading_.tree->get<Tree::Table>(), [&](TreeMember member) {
+      std::vector<Finding> unreadable;
+      resolve_references(member.value, environment_, unreadable);
+      return !unreadable.empty() && !is_chain_key(member) && member.key != "event" && member.key != "streams";
+    });
+  }
+
   const DaemonConfig& daemon_;
   const Environment& environment_;
   ConnectorReading& reading_;
@@ -458,7 +474,8 @@ ConnectorReading reading_of_stray_variable(const EnvironmentVariable& variable, 
 }  // namespace
 
 std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment, const SchemaSource& schemas,
-                                              std::vector<Finding>& folder_findings, const std::set<std::string>& only_files) {
+                                              std::vector<Finding>& folder_findings, const std::set<std::string>& only_files,
+                                              ReadFor purpose) {
   std::vector<ConnectorReading> out;
   for (const auto& file : files_of_daemon(daemon, folder_findings)) out.push_back(open_file(file));
   KnownPlugins plugins = expand_job_files(out, daemon, environment, schemas, only_files);
@@ -486,12 +503,12 @@ std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const 
   std::set<WantedPlugin> wanted;
   for (ConnectorReading& reading : out) {
     if (!reading.tree) continue;
-    wanted.merge(readers.emplace_back(daemon, environment, reading).lay_over(variables[reading.key]));
+    wanted.merge(readers.emplace_back(daemon, environment, reading).lay_over(variables[reading.key], purpose));
   }
   std::erase_if(wanted, [&](const WantedPlugin& plugin) { return plugins.contains(plugin); });
   plugins.merge(ask_plugins(wanted, schemas));
-  for (ConnectorReader& reader : readers) reader.read(plugins, keys);
-  reject_incomplete_jobs(out);
+  for (ConnectorReader& reader : readers) reader.read(plugins, keys, purpose);
+  if (purpose != ReadFor::kDryRun) reject_incomplete_jobs(out);
   std::ranges::move(strays, std::back_inserter(out));
   return out;
 }

@@ -31,10 +31,19 @@ struct ConnectorReading {
   JobRecords job_records{};
   bool lacks_access = false;  // the allow-list refused a setting, or a reference could not be read
 };
+
+enum class ReadFor : std::uint8_t {
+  kRunning,     // skips the settings of a connector that is pinned to another node
+  kValidation,  // reads all settings, whichever node will run the connector
+  kPreview,     // reads only the transforms and formats
+  kDryRun,      // as kValidation, but the settings that the transforms do not use may be invalid or lack their secrets
+};
+
 // By file; then one for each connector that only environment variables name. See load_connectors() for `only_files`.
 [[nodiscard]] std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment,
                                                             const SchemaSource& schemas, std::vector<Finding>& folder_findings,
-                                                            const std::set<std::string>& only_files = {});
+                                                            const std::set<std::string>& only_files = {},
+                                                            ReadFor purpose = ReadFor::kRunning);
 
 // Reads `text` as if it were the connector file `file`. SLUICE__CONNECTORS__ variables do not apply.
 [[nodiscard]] ConnectorReading read_connector_text(const std::filesystem::path& file, const std::string& text, const DaemonConfig& daemon,
@@ -42,11 +51,6 @@ struct ConnectorReading {
 // The same for a parsed document, whose origin names the file.
 [[nodiscard]] ConnectorReading read_connector_tree(Tree document, const DaemonConfig& daemon, const SchemaSource& schemas);
 
-enum class ReadFor : std::uint8_t {
-  kRunning,     // skips the settings of a connector that is pinned to another node
-  kValidation,  // reads all settings, whichever node will run the connector
-  kPreview,     // reads only the transforms and formats
-};
 // Reads a definition from the API or the provider, confined to the daemon's allow-list. SLUICE__CONNECTORS__ variables do not apply.
 // `keys` are those of the other connectors.
 [[nodiscard]] ConnectorReading read_definition(Tree definition, const DaemonConfig& daemon, const SchemaSource& schemas, ReadFor purpose,

@@ -81,6 +81,7 @@ struct RunOptions {
   std::span<const RecordPlace> places{};  // one per record, or empty outside a sink
   // A record is a duplicate only of an earlier one in the same scope. Without a scope, no record is.
   std::optional<std::uint64_t> scope = 0;
+  bool is_repeatable = false;  // `add_fields` takes `stored_at` as the current time, and derives its UUIDs from the payload
 };
 
 // One thread uses a chain at a time; make one per worker.

@@ -75,7 +75,8 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice import kafka", "--from kafka:9092 --follow"},
     {"sluice import kafka", "--from kafka:9093 --command-config client.properties --topic 'shop.*'"},
     {"sluice import registry", "--from http://schema-registry:8081"},
-    {"sluice preview", "orders_sink --input sample.ndjson"},
+    {"sluice preview", "requests.toml --input access.log"},
+    {"sluice test", "requests.toml"},
     {"sluice plugin inspect", "http_sink"},
     {"sluice new sink", "acme_store"},
     {"sluice new source", "acme_events --dir connectors"},
@@ -93,7 +94,7 @@ constexpr auto kValueNames = std::to_array<ValueName>({
     {"-bytes", "SIZE"},      {"-age", "DURATION"},      {"-ms", "MILLIS"},       {"-time", "TIME"},      {"-offset", "OFFSET"},
     {"-seconds", "SECONDS"}, {"-interval", "SECONDS"},  {"-timeout", "SECONDS"}, {"-key", "KEY"},        {"-table", "TABLE"},
     {"-encoding", "NAME"},   {"-compression", "CODEC"}, {"-sort", "ORDER"},      {"-consumers", "BOOL"}, {"-save", "DIR"},
-    {"-option", "SETTING"},  {"-column", "NAME"},       {"-rows", "FILE"},
+    {"-option", "SETTING"},  {"-column", "NAME"},       {"-rows", "FILE"},       {"-now", "TIME"},
 });
 
 std::string command_path(const CLI::App* command) {
@@ -101,6 +102,7 @@ std::string command_path(const CLI::App* command) {
 }
 
 std::string_view value_name_of(const CLI::Option& option) {
+  if (option.get_type_name() == "NAME") return "NAME";
   const std::string name = option.get_name();
   const auto* const known = std::ranges::find_if(kValueNames, [&](const ValueName& row) { return name.ends_with(row.suffix); });
   if (known != kValueNames.end()) return known->name;

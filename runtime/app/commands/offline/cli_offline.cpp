@@ -161,19 +161,22 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
 
 void add_transform_commands(CLI::App& app, CommandLine& line) {
   auto& options = line.make<PreviewOptions>();
-  CLI::App* show = add_command(app, line, "preview", "Show records after each transform of a connector, without committing anything",
+  CLI::App* show = add_command(app, line, "preview", "Show records after each transform of a job, and what each sink gets",
                                [&options](const Console& console) { return preview(console, options); });
-  show->add_option("KEY", options.key, "Connector key")->required();
-  CLI::Option* input = show->add_option("--input", options.input, "File with one payload per line, or - for standard input");
+  show->add_option("KEY", options.key, "A job's file or name, or a connector's key")->required();
+  CLI::Option* input =
+      show->add_option("--input", options.input, "A file for a job that reads files, or else one payload per line; - is standard input");
   show->add_flag("--records", options.records, "The input lines are JSON records, as `consume` prints them")->needs(input);
   show->add_option("--topic", options.topic, "STREAM/TOPIC to read from the daemon; the default is a sink's first topic")
       ->transform(topic_argument);
+  show->add_option("--source", options.source, "The source that reads the input, if the job has several")->type_name("NAME");
+  show->add_option("--now", options.now, "The current time, in RFC 3339")->capture_default_str();
   show->add_option("--limit", options.limit, "Maximum number of records")->capture_default_str()->check(CLI::Range(1, 1000));
 
   auto& files = line.make<std::vector<std::string>>();
-  CLI::App* test = add_command(app, line, "test", "Run test cases against a connector's transforms, without a daemon",
+  CLI::App* test = add_command(app, line, "test", "Run test cases against a job's transforms, without a daemon",
                                [&options, &files](const Console& console) { return test_transforms(console, options.config, files); });
-  test->add_option("FILE", files, "TOML files with `connector` and [[cases]]")->required();
+  test->add_option("FILE", files, "A job's file or name, and TOML files with [[cases]]; the default is JOB.test.toml")->required();
   for (CLI::App* command : {show, test}) add_config_option(*command, options.config);
 }
 

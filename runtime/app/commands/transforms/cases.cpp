@@ -1,137 +1,177 @@
 // SPDX-License-Identifier: Apache-2.0
-// `sluice test`: compares the output of a connector's transforms with the cases in a TOML file.
+// `sluice test`: compares what a job's sinks get, or the output of a connector's transforms, with the cases in a TOML file.
 #include <algorithm>
+#include <limits>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <boost/json.hpp>
 
-#include "codec/value/json.hpp"
-#include "runtime/app/commands/online/text_input.hpp"
-#include "runtime/app/commands/transforms/dry_run.hpp"
+#include "runtime/app/commands/transforms/case_file.hpp"
+#include "runtime/app/commands/transforms/source_sample.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
+#include "runtime/base/files.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/base/time_format.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
-#include "runtime/config/validate.hpp"
 
 namespace sluice::app {
 namespace {
 
-config::Schema case_file_schema() {
-  using config::Kind;
-  const auto strings = [](const char* name, Kind kind) {
-    return config::Schema{.name = name, .kind = kind, .members = {config::Schema{}}};
-  };
-  const config::Schema one_case{
-      .kind = Kind::kTable,
-      .members = {{.name = "name", .description = "a name for the report", .is_required = true},
-                  {.name = "input", .description = "the input payload", .is_required = true},
-                  {.name = "key"},
-                  {.name = "topic"},
-                  strings("headers", Kind::kMap),
-                  strings("expect", Kind::kArray),
-                  strings("expect_keys", Kind::kArray),
-                  strings("expect_topics", Kind::kArray),
-                  {.name = "expect_error"}},
-  };
-  return {.kind = Kind::kTable,
-          .members = {{.name = "connector", .description = "the key of the connector to test", .is_required = true},
-                      {.name = "cases",
-                       .kind = Kind::kArray,
-                       .description = "one [[cases]] table per test",
-                       .is_required = true,
-                       .minimum = 1,
-                       .members = {one_case}}}};
-}
-
-Result<config::Tree> read_case_file(const std::string& path) {
-  SLUICE_TRY(const std::string text, read_document(path));
-  auto tree = config::parse_toml(text, path);
-  if (!tree) return fail(config::Errc::kInvalid, config::to_string(tree.error()));
-  std::vector<config::Finding> findings;
-  config::validate(*tree, case_file_schema(), "", findings);
-  if (!findings.empty()) return fail(config::Errc::kInvalid, config::joined(findings));
-  return *std::move(tree);
-}
-
-std::optional<std::string> case_text(const config::Tree& table, std::string_view key) {
-  const config::Tree* value = table.find(key);
-  return value == nullptr ? std::nullopt : std::optional(std::get<std::string>(value->value));
-}
-
-void sort_fields(const transform::Value& value) {
-  std::ranges::sort(value.fields(), {}, &transform::Field::name);
-  for (const transform::Field& field : value.fields()) sort_fields(field.value);
-  for (const transform::Value& item : value.items()) sort_fields(item);
-}
-
-// JSON is compared without regard to spacing and field order. Other text is compared as it is.
-std::string comparable_text(const std::string& text) {
-  transform::Arena arena;
-  const auto value = transform::parse_json(text, arena);
-  if (!value) return text;
-  sort_fields(*value);
-  std::string out;
-  return transform::write_json(*value, out) ? out : text;
-}
-
-// Returns the difference, or an empty string.
-std::string compare_outputs(const config::Tree& test, const pipeline::RecordOutputs& outputs, const std::string& topic) {
-  std::map<std::string_view, std::vector<std::string>> actual;
-  for (const auto& part : outputs.parts) {
-    actual["expect"].emplace_back(part.record.payload ? as_text(*part.record.payload) : "");
-    actual["expect_keys"].emplace_back(part.record.key ? as_text(*part.record.key) : "");
-    actual["expect_topics"].push_back(part.topic.value_or(topic));
+// Gives the record the case's key and headers, which replace the source's.
+Result<void> apply_case_metadata(const config::Tree& test, Record& record) {
+  if (const auto key = case_text(test, "key")) record.key.emplace(as_bytes(*key).begin(), as_bytes(*key).end());
+  const config::Tree* const table = test.find("headers");
+  if (table == nullptr) return {};
+  Headers headers;
+  for (const HeaderView header : record.headers.view()) {
+    if (table->find(header.name) == nullptr) SLUICE_CHECK(headers.add(header));
   }
-  for (const std::string_view key : {"expect", "expect_keys", "expect_topics"}) {
-    const config::Tree* list = test.find(key);
-    if (list == nullptr) continue;
-    std::vector<std::string> expected;
-    for (const config::Tree& item : std::get<config::Tree::Array>(list->value)) expected.push_back(std::get<std::string>(item.value));
-    if (!std::ranges::equal(expected, actual[key], {}, comparable_text, comparable_text))
-      return fmt::format("`{}` is [{}], but the result is [{}]", key, fmt::join(expected, ", "), fmt::join(actual[key], ", "));
-  }
+  for (const config::TreeMember& header : std::get<config::Tree::Table>(table->value))
+    SLUICE_CHECK(headers.add(header.key, as_bytes(std::get<std::string>(header.value.value))));
+  record.headers = std::move(headers);
   return {};
 }
 
-// Returns why the case fails, or an empty string.
-std::string run_case(DryRun& chain, const config::Tree& test) {
-  const auto error = case_text(test, "expect_error");
-  if (error.has_value() == (test.find("expect") != nullptr)) return "a case needs either `expect` or `expect_error`";
-  const std::string payload = case_text(test, "input").value_or("");
-  const auto key = case_text(test, "key");
-  const std::string topic = case_text(test, "topic").value_or(chain.connector().streams.front().name.topic);
-  Headers headers;
-  if (const config::Tree* table = test.find("headers")) {
-    for (const config::TreeMember& header : std::get<config::Tree::Table>(table->value)) {
-      if (const auto added = headers.add(header.key, as_bytes(std::get<std::string>(header.value.value))); !added)
-        return added.error().to_string();
+// Runs the cases of one file. They share the steps, so `deduplicate` remembers the earlier cases.
+class CaseRunner {
+ public:
+  explicit CaseRunner(DryRunSelection selection) : selection_(std::move(selection)) {}
+
+  // Returns why the case fails, or an empty string. An error concerns the job.
+  Result<std::string> run(const config::Tree& test) {
+    SLUICE_TRY(Subject* const subject, subject_of(case_text(test, "source").value_or("")));
+    const auto now = parse_rfc3339(case_text(test, "now").value_or(kDryRunTime));
+    if (!now) return fmt::format("`now`: {}", now.error().message());
+    if (test.find("file") != nullptr && !(subject->source && subject->source->reads_files())) return "`file` needs a job that reads files";
+    if (test.find("sinks") != nullptr && !subject->run.is_job()) return "`sinks` needs a job";
+    client::TopicName topic = subject->run.connector().streams.front().name;
+    topic.topic = case_text(test, "topic").value_or(topic.topic);
+
+    CaseResult alone;
+    std::map<std::string, CaseResult> by_sink;
+    for (const std::string& sink : subject->run.sink_keys()) by_sink[sink] = {};
+    const auto inputs = inputs_of(test, *subject);
+    if (!inputs && !inputs.error().is(Errc::kDecode)) return std::string(inputs.error().message());
+    const auto fail_all = [&](std::string_view text) {
+      for (auto& [sink, result] : by_sink) result.add_failure(std::string(text));
+    };
+    if (!inputs) fail_all(inputs.error().message());
+    for (const DryRun::Input& input : inputs.value_or(std::vector<DryRun::Input>())) {
+      const DryRun::Report report = subject->run.run(input, topic, *now);
+      alone.add_outputs(report.first, *now);
+      if (report.first.outputs.failure) fail_all(report.first.outputs.failure->text);
+      for (const DryRun::Stage& delivery : report.deliveries) by_sink[delivery.connector->key].add_outputs(delivery, *now);
     }
+    return subject->run.is_job() ? compare_sinks(test, by_sink) : alone.compare(test);
   }
-  RecordView record{};
-  record.payload = as_bytes(payload);
-  if (key) record.key = as_bytes(*key);
-  record.headers = headers.view();
-  const DryRun::Report report = chain.run(record, topic);
-  if (const auto& failure = report.outputs.failure)
-    return error && failure->text.contains(*error) ? "" : "unexpected error: " + failure->text;
-  return error ? "an error was expected, but the record did not fail" : compare_outputs(test, report.outputs, topic);
+
+ private:
+  struct Subject {
+    DryRun run;
+    std::optional<SourceSample> source{};  // of a job
+  };
+
+  Result<Subject*> subject_of(const std::string& source) {
+    if (const auto known = subjects_.find(source); known != subjects_.end()) return &known->second;
+    SLUICE_TRY(DryRun run, DryRun::create(selection_, source));
+    Subject subject{.run = std::move(run)};
+    if (subject.run.is_job()) {
+      SLUICE_TRY(subject.source, SourceSample::create(selection_.daemon, subject.run.connector()));
+    }
+    return &subjects_.emplace(source, std::move(subject)).first->second;
+  }
+
+  static Result<std::vector<DryRun::Input>> inputs_of(const config::Tree& test, Subject& subject) {
+    const std::string text = case_text(test, "input").value_or("");
+    if (subject.source && subject.source->reads_files()) {
+      const SampleFile file{.shown_path = case_text(test, "file").value_or(subject.source->usual_path()),
+                            .content = text.ends_with('\n') ? text : text + "\n"};
+      SLUICE_TRY(SampleRecords records, subject.source->from_file(file, std::numeric_limits<std::size_t>::max()));
+      for (DryRun::Input& input : records.inputs) SLUICE_CHECK(apply_case_metadata(test, input.record));
+      return std::move(records.inputs);
+    }
+    std::vector<Record> records(1);
+    records.front().payload.emplace(as_bytes(text).begin(), as_bytes(text).end());
+    SLUICE_CHECK(apply_case_metadata(test, records.front()));
+    if (subject.source) {
+      SLUICE_TRY(records, subject.source->from_message(records.front()));
+    }
+    std::vector<DryRun::Input> inputs(records.size());
+    for (std::size_t i = 0; i < records.size(); ++i) inputs[i].record = std::move(records[i]);
+    return inputs;
+  }
+
+  // The case's own expectations apply to each sink that has none in `sinks`.
+  [[nodiscard]] std::string compare_sinks(const config::Tree& test, const std::map<std::string, CaseResult>& by_sink) const {
+    std::map<std::string, const config::Tree*> expected;
+    if (const config::Tree* const sinks = test.find("sinks")) {
+      for (const config::TreeMember& sink : std::get<config::Tree::Table>(sinks->value)) {
+        const std::string key = by_sink.contains(sink.key) ? sink.key : fmt::format("{}_{}", selection_.job, sink.key);
+        if (!by_sink.contains(key)) return fmt::format("the job has no sink `{}`", sink.key);
+        expected[key] = &sink.value;
+      }
+    }
+    const bool has_usual = expected.empty() || has_expectation(test);
+    std::vector<std::string> problems;
+    for (const auto& [key, result] : by_sink) {
+      if (!has_usual && !expected.contains(key)) continue;
+      const std::string problem = result.compare(expected.contains(key) ? *expected.at(key) : test);
+      if (!problem.empty()) problems.push_back(by_sink.size() > 1 ? fmt::format("{}: {}", key, problem) : problem);
+    }
+    return fmt::format("{}", fmt::join(problems, "; "));
+  }
+
+  DryRunSelection selection_;
+  std::map<std::string, Subject> subjects_;  // by the case's `source`
+};
+
+bool names_job_to_test(const std::string& argument) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(argument, ignored)) return argument != "-" && argument.find_first_of("./") == std::string::npos;
+  if (!std::filesystem::is_regular_file(argument, ignored)) return false;
+  const auto document = config::parse_toml(files::read(argument).value_or(""), argument);
+  return document && document->find("cases") == nullptr && config::is_job_file(*document);
+}
+
+// A job on the command line replaces the file's `job`.
+Result<DryRunSelection> select_for_cases(const std::filesystem::path& config_file, const std::string& path, const config::Tree& file,
+                                         const std::optional<DryRunSelection>& given) {
+  const auto connector = case_text(file, "connector");
+  const auto job = case_text(file, "job");
+  if (connector && !job) return select_connector(given ? given->config : config_file, *connector);
+  if (given && !connector) return *given;
+  if (job && !connector) return select_job(config_file, *job, std::filesystem::path(path).parent_path());
+  return fail(config::Errc::kInvalid, fmt::format("{} needs either `job` or `connector`", path));
 }
 
 }  // namespace
 
 Result<ExitCode> test_transforms(const Console& console, const std::filesystem::path& config, const std::vector<std::string>& paths) {
+  std::vector<std::string> case_files = paths;
+  std::optional<DryRunSelection> given;
+  if (names_job_to_test(paths.front())) {
+    SLUICE_TRY(given, select_job(config, paths.front()));
+    case_files.erase(case_files.begin());
+    std::error_code ignored;
+    auto beside = std::filesystem::proximate(given->connectors.front().origin.file, ignored);
+    if (case_files.empty()) case_files.push_back(beside.replace_extension(".test.toml").string());
+  }
   std::size_t passed = 0;
   boost::json::array failures;
-  for (const std::string& path : paths) {
+  for (const std::string& path : case_files) {
     SLUICE_TRY(const config::Tree file, read_case_file(path));
-    SLUICE_TRY(DryRun chain, DryRun::load(config, case_text(file, "connector").value_or("")));
+    SLUICE_TRY(DryRunSelection selection, select_for_cases(config, path, file, given));
+    CaseRunner runner(std::move(selection));
     for (const config::Tree& test : std::get<config::Tree::Array>(file.find("cases")->value)) {
       const std::string name = printable(case_text(test, "name").value_or(""));
-      const std::string problem = printable(run_case(chain, test));
-      if (problem.empty()) {
+      SLUICE_TRY(const std::string difference, runner.run(test));
+      if (difference.empty()) {
         ++passed;
         continue;
       }
+      const std::string problem = printable(difference);
       failures.emplace_back(boost::json::object{{"name", name}, {"file", path}, {"line", test.origin.line}, {"message", problem}});
       if (!console.json()) console.print(fmt::format("{}: FAILED {}: {}\n", printable(config::to_string(test.origin)), name, problem));
     }
