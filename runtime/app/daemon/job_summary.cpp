@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <ranges>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -160,6 +161,20 @@ bool log_unread_routes(const store::Store& store, std::span<const pipeline::Desi
   return has_unread;
 }
 
+// Their hints name a command that a one-off job cannot serve.
+void log_lasting_faults(const pipeline::ConnectorStatus& status) {
+  std::set<std::string_view> codes;
+  for (const plugin::Condition& condition : status.conditions) {
+    if (condition.is_lasting && condition.severity != plugin::Severity::kInfo) codes.insert(condition.code);
+  }
+  if (codes.empty()) return;
+  logging::Logger(status.key)
+      .warn(
+          "later runs also report {}, until you run `sluice connector acknowledge`. That needs a daemon: start `sluice run` without "
+          "--until-drained first",
+          fmt::join(codes, " and "));
+}
+
 // Returns whether the connector fails the job.
 bool log_job_errors(const pipeline::ConnectorStatus& status) {
   std::vector<std::string> causes = status.enabled ? error_causes(status) : std::vector<std::string>();
@@ -169,11 +184,7 @@ bool log_job_errors(const pipeline::ConnectorStatus& status) {
     logging::Logger().error("cannot drain: {}: {}", status.key, cause);
   if (causes.size() > kSummaryLinesMax)
     logging::Logger().error("cannot drain: {}: {} more errors", status.key, causes.size() - kSummaryLinesMax);
-  const auto is_lasting_fault = [](const plugin::Condition& condition) {
-    return condition.is_lasting && condition.severity != plugin::Severity::kInfo;
-  };
-  if (std::ranges::any_of(status.conditions, is_lasting_fault))
-    logging::Logger(status.key).warn("`sluice connector acknowledge` needs a daemon: start `sluice run` without --until-drained first");
+  log_lasting_faults(status);
   return !causes.empty();
 }
 

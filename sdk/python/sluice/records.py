@@ -160,6 +160,7 @@ class SinkRecord:
 
     @property
     def event_time_us(self) -> int:
+        """When the event happened, or else when Sluice stored it. Use it wherever the destination needs a time."""
         return self.origin_timestamp_us or self.timestamp_us
 
     def header(self, name: str) -> bytes | None:

@@ -35,4 +35,5 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
         # TODO(connector-author): send the records to your API. Return only when it has stored them all.
         # row() keeps 19.90 exact, as a Decimal. If a client library writes the JSON, give it record.plain_row(), which has floats.
         # To replace and delete rows instead, use record.key_id() as the id. The manual's reference/python.md has a recipe.
-        self.api.post("/events", [{"id": batch.dedup_uuid(record), "data": record.row()} for record in records])
+        # The event's time keeps a backlog on its own day.
+        self.api.post("/events", [{"id": batch.dedup_uuid(record), "time_us": record.event_time_us, "data": record.row()} for record in records])

@@ -47,6 +47,13 @@ class Sink(AppendingSinkCases, unittest.TestCase):
         self.assertEqual(len(self.dead_letters(rows)), 1)
         self.assertEqual([row["id"] for row in self.end.rows()], [0, 1, 2, 3, 4, 6, 7])
 
+    def test_an_event_that_is_too_old_is_a_dead_letter_with_advice(self):
+        rows = [{"id": days, "at": (datetime.now(UTC) - timedelta(days=days)).isoformat()} for days in (9, 3)]
+        self.job(transforms=[{"type": "timestamp", "field": "at", "target": "$timestamp"}])
+        [letter] = self.dead_letters(rows)
+        self.assertRegex(letter, "too old.*reject_old_samples_max_age")
+        self.assertEqual([row["id"] for row in self.end.rows()], [3])
+
     def arrived_ids(self, tenant):
         return [json.loads(line)["id"] for line in self.end.server.arrivals(tenant)]
 

@@ -258,6 +258,33 @@ class Indexes(Case):
         self.assertIn("elasticsearch.no_routing", self.drain(self.index, edition=3, code=1))
 
 
+class Times(Case):
+    def load(self, lines: str, sink: str = "", edition: int = 4) -> None:
+        self.daemon.write("app.log", lines)
+        steps = '[{ type = "timestamp", field = "at", target = "$timestamp", on_error = "pass" }]'
+        self.daemon.deploy("job", f'edition = {edition}\ntransforms = {steps}\n{job_section("source", "file_source", paths=["../app.log"])}{self.index}{sink}')
+        self.assertEqual(self.daemon.spawn("--until-drained").wait(120), 0, self.daemon.log_tail())
+
+    def test_every_document_is_found_by_its_time(self) -> None:
+        self.load('{"n": 1, "at": "2026-03-01T09:00:01.5Z"}\n{"n": 2, "@timestamp": "2026-03-02T00:00:00Z"}\n{"n": 3}\n{}\nstarted\n')
+        self.assertEqual(sorted(document["n"] for document in self.found({"range": {"@timestamp": {"lt": "2026-03-03"}}}).values()), [1, 2])
+        self.assertEqual(len(self.found({"range": {"@timestamp": {"gt": "now-1h"}}})), 3)
+        self.assertEqual([document["n"] for document in self.found({"term": {"@timestamp": "2026-03-01T09:00:01.500Z"}}).values()], [1])
+
+    def test_a_whole_payload_gets_the_time_too(self) -> None:
+        self.load('{"at": "2026-03-01T09:00:01Z"}\n', 'payload_field = "line"\n')
+        self.assertEqual(len(self.found({"range": {"@timestamp": {"lt": "2026-03-03"}}})), 1)
+
+    def test_edition_3_adds_no_time(self) -> None:
+        self.load('{"at": "2026-03-01T09:00:01Z"}\n', edition=3)
+        self.assertEqual(list(self.found().values()), [{"at": "2026-03-01T09:00:01Z"}])
+
+    def test_a_copied_document_goes_to_the_index_of_its_day(self) -> None:
+        self.put({"a": {"@timestamp": "2026-03-01T09:00:01Z"}})
+        self.drain(self.index.replace("-copy", "-copy-{date}"))
+        self.assertEqual(self.call("GET", "-copy-2026-03-01/_doc/a")["_source"], {"@timestamp": "2026-03-01T09:00:01Z"})
+
+
 class OneOff(Case):
     def after_each_page(self, action: Callable[[], object]) -> str:
         def change(_: str, text: str) -> str:

@@ -45,12 +45,24 @@ def objects(text):
     return [json.loads(line) for line in text.splitlines() if line.startswith("{")]
 
 
-class Queried:
+class Events:
+    """Finds events by their time and their file. A system with a time of its own, such as a point's, overrides `later`."""
+
+    time_field = "time"
+
+    def later(self, origin, moment):
+        return self.judge(origin).filter("greater", self.time_field, moment)
+
+    def from_file(self, origin, path):
+        return self.judge(origin).filter("equal", "file", path)
+
+
+class Queried(Events):
     def judge(self, origin):
         return importlib.import_module(f"tests.servers.mirror_conformance.queries.{self.adapter}").Adapter(self)
 
 
-class Consumed:
+class Consumed(Events):
     def messages(self):
         return self.rows()
 
@@ -83,7 +95,7 @@ class Mongodb(Queried, to.Mongodb):
 
 
 class Elasticsearch(Queried, to.Elasticsearch):
-    pass
+    time_field = "@timestamp"
 
 
 class Iceberg(Queried, to.Iceberg):
@@ -92,6 +104,10 @@ class Iceberg(Queried, to.Iceberg):
 
 class Parquet(Queried, to.Parquet):
     adapter = "parquet"
+
+    def later(self, origin, moment):
+        judge = self.judge(origin)
+        return judge.select(f"SELECT id FROM {judge.table} WHERE dt::TIMESTAMPTZ > '{moment}'")
 
     def judge(self, origin):
         if not origin.routes:
@@ -109,7 +125,7 @@ class DeltaQueries(SqlQueries):
         return [value for row in self.end.rows(query) for value in row.values()]
 
 
-class Delta(to.Delta):
+class Delta(Events, to.Delta):
     def judge(self, origin):
         return DeltaQueries(self)
 
@@ -135,7 +151,7 @@ class InfluxQueries:
         return self.select(f"SELECT {function}({column}) FROM {TABLE}")[0][function]
 
 
-class Influxdb(to.Influxdb):
+class Influxdb(Events, to.Influxdb):
     def judge(self, origin):
         return InfluxQueries(self)
 
@@ -152,7 +168,12 @@ class Meilisearch(Consumed, to.Meilisearch):
 
 
 class Loki(Consumed, to.Loki):
-    pass
+    def later(self, origin, moment):
+        lines = self.server.sql("SELECT line FROM entries WHERE tenant = ? AND at > ?", (self.name, int(moment.timestamp()) * 10**9))
+        return [json.loads(line)["id"] for line, in lines]
+
+    def from_file(self, origin, path):
+        return [json.loads(line)["id"] for labels, line in self.server.entries(self.name) if labels["filename"] == path]
 
 
 class Http(Consumed, to.Http):
@@ -179,6 +200,10 @@ class Kafka(Consumed, to.Kafka):
         messages = objects(shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name).decode())
         return sorted(messages, key=lambda message: [message.get("source", {}).get(name, 0) for name in ("commit_lsn", "index")])
 
+    def later(self, origin, moment):
+        lines = shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name, "-f", "%T %s\n").decode().splitlines()
+        return [json.loads(value)["id"] for at, value in (line.split(" ", 1) for line in lines) if int(at) > moment.timestamp() * 1000]
+
 
 class File(Consumed, to.File):
     def messages(self):
@@ -191,9 +216,12 @@ class Stdout(Consumed, to.Stdout):
 
 
 class S3(Consumed, to.S3):
-    def messages(self):
+    def later(self, origin, moment):
+        return [message["id"] for message in self.messages(StartAfter=f"{TABLE}/dt={moment:%F}/hour={moment:%H}/~")]
+
+    def messages(self, **listing):
         client, copy, messages = shared(S3Server).minio.s3, self.daemon.root / "object.zst", []
-        for entry in client.list_objects_v2(Bucket=self.name)["Contents"]:
+        for entry in client.list_objects_v2(Bucket=self.name, **listing).get("Contents", []):
             if entry["Key"].endswith(".zst"):
                 client.download_file(self.name, entry["Key"], str(copy))
                 messages += objects(run("zstd", "-dc", copy))

@@ -11,7 +11,7 @@ from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import TABLE, S3Server
 from tests.servers.mirror_conformance.servers import shared
 from tests.servers.redis.adapter import encode
-from tests.servers.story.story import EDITS
+from tests.servers.story.story import BACKLOG, EDITS
 from tests.support.catalogue import ndjson
 from tests.support.catalogue_http import request
 
@@ -54,6 +54,20 @@ class Appending(Player):
 class Log(Appending, of.Csv):
     def add(self, rows):
         self.daemon.write(f"input/{rows[0]['id']}.jsonl", ndjson(rows))
+
+
+class AccessLogs(Player, of.Csv):
+    """Each request has its own file, and its size is its ID."""
+
+    steps = ('transforms = [{ type = "parse_access_log" }, { type = "rename_fields", fields = { bytes = "id" } }, '
+             '{ type = "add_fields", computed = { received = "now" } }]\n')
+
+    def path(self, key):
+        return str(self.daemon.root / f"input/web{key}.log")
+
+    def write_backlog(self):
+        for key, at in BACKLOG.items():
+            self.daemon.write(f"input/web{key}.log", f'192.0.2.7 - - [{at:%d/%b/%Y:%H:%M:%S %z}] "GET /cart HTTP/1.1" 200 {key}\n')
 
 
 class Csv(Appending, of.Csv):

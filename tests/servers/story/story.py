@@ -2,7 +2,7 @@
 """The changes that every connector plays, and the questions that its destination must answer afterwards."""
 import time
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 
 # The offset makes a time that is stored as text compare wrongly. InfluxDB's source reads a point only some time after it is due.
@@ -49,3 +49,7 @@ QUESTIONS = {
     "text": (lambda judge: [kept(judge.filter("equal", "zip", code)) for code in ("01067", "1067")], [[4], []]),
 }
 EDITS = {"update", "removal", "delete"}
+
+# A backlog of two access logs with one request each, by its ID. Midnight is also the time that a dated directory gives.
+MIDNIGHT = START.astimezone(UTC).replace(hour=0, minute=0, second=0)
+BACKLOG = {1: MIDNIGHT - timedelta(days=3), 2: MIDNIGHT - timedelta(days=2)}

@@ -7,12 +7,13 @@ import json
 import os
 import re
 import unittest
+from datetime import timedelta
 
 from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
 from tests.servers.story import judges as to
 from tests.servers.story import players as of
 from tests.servers.story import results
-from tests.servers.story.story import ACTS, EDITS, QUESTIONS
+from tests.servers.story.story import ACTS, BACKLOG, EDITS, QUESTIONS
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
@@ -120,6 +121,19 @@ class Cell(unittest.TestCase):
             results.store(result)
         self.assertEqual(result, results.read().get(results.cell_of(result)), self.daemon.log_tail())
 
+    def check_backlog(self, destination):
+        """An old event keeps its time and its origin, and the job has nothing to say."""
+        self.daemon = self.enterContext(Daemon(BUILD))
+        logs, end = of.AccessLogs(self.daemon, self.addCleanup), destination(self.daemon, self.addCleanup)
+        self.daemon.deploy(TABLE, "edition = 4\n" + logs.steps + logs.section("source") + end.section("sink"))
+        logs.write_backlog()
+        self.said = set()
+        self.drain()
+        self.assertEqual(self.said, set(), self.daemon.log_tail())
+        moments = [at + timedelta(seconds=shift) for at in BACKLOG.values() for shift in (-1, 1)]
+        self.assertEqual([sorted(map(int, end.later(logs, moment))) for moment in moments], [[1, 2], [2], [2], []])
+        self.assertEqual([list(map(int, end.from_file(logs, logs.path(key)))) for key in BACKLOG], [[1], [2]])
+
 
 class Coverage(unittest.TestCase):
     def test_each_result_has_a_cell(self):
@@ -131,7 +145,13 @@ def group_class(name, cells):
     def test_of(origin, destination):
         return lambda self: self.check(origin, destination)
 
-    return type(name, (Cell,), {f"test_{origin.__name__}_to_{destination.__name__}": test_of(origin, destination) for origin, destination in cells})
+    def backlog_test_of(destination):
+        return lambda self: self.check_backlog(destination)
+
+    tests = {f"test_{origin.__name__}_to_{destination.__name__}": test_of(origin, destination) for origin, destination in cells}
+    # The backlog needs no settings for its time.
+    sinks = [to.Influxdb if destination is to.InfluxdbWithTime else destination for origin, destination in cells if origin is of.Log]
+    return type(name, (Cell,), tests | {f"test_backlog_to_{destination.__name__}": backlog_test_of(destination) for destination in sinks})
 
 
 globals().update({name: group_class(name, cells) for name, cells in GROUPS.items()})

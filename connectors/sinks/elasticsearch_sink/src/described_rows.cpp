@@ -161,8 +161,14 @@ void DescribedRows::report(const std::string& index, const TableColumn& column, 
   context_.sync_conditions();
 }
 
-bool DescribedRows::write(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, JsonWriter& json) {
+bool DescribedRows::write(const std::string& index, const TableSchema& table, JsonValue row, const AddedTime& time, bool is_partial,
+                          JsonWriter& json) {
   Plan& plan = plan_for(index, table, row);
+  if (!time.field.empty() && plan.is_typed == true && !plan.has_added_time) {
+    const TableColumn added{.name = std::string(time.field), .type = {.kind = TypeKind::kTimestampTz}};
+    typed_.extend(index, {&added, 1});
+    plan.has_added_time = true;
+  }
   if (std::ranges::none_of(plan.columns, [](const auto& entry) { return entry.second.has_value(); })) return false;
   std::map<std::string, std::string> originals;  // as JSON; empty for null
   std::string value;
@@ -194,6 +200,7 @@ bool DescribedRows::write(const std::string& index, const TableSchema& table, Js
   for (const auto& [name, original] : originals) {
     if (is_partial || !original.empty()) json.key(name).raw(original.empty() ? "null" : original);
   }
+  if (!time.field.empty()) json.key(time.field).string(time.text);
   json.end_object();
   return true;
 }

@@ -17,6 +17,12 @@
 
 namespace sluice::elasticsearch_sink {
 
+// A member that the sink adds to a document.
+struct AddedTime {
+  std::string_view field{};  // empty for none
+  std::string text{};
+};
+
 // Writes described and inferred fields to typed indexes, outside cdc mode.
 class DescribedRows {
  public:
@@ -29,7 +35,8 @@ class DescribedRows {
   // which are valid until the next call.
   [[nodiscard]] const TableSchema& copy_mappings(const std::string& index, const TableSchema& table, std::string_view mappings);
   // Writes the row's document. Returns false instead if the index is not typed, because it already had documents.
-  [[nodiscard]] bool write(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, JsonWriter& json);
+  [[nodiscard]] bool write(const std::string& index, const TableSchema& table, JsonValue row, const AddedTime& time, bool is_partial,
+                           JsonWriter& json);
 
  private:
   struct Column {
@@ -39,6 +46,7 @@ class DescribedRows {
   };
   struct Plan {
     std::optional<bool> is_typed;  // unknown until a row needs it
+    bool has_added_time = false;   // its field is mapped
     std::optional<std::vector<TableColumn>> described;
     // An entry without a value is a field that is sent as it is.
     std::map<std::string, std::optional<Column>, std::less<>> columns;

@@ -210,8 +210,11 @@ void ElasticsearchSink::write_source(const Record& record, JsonValue document, J
   table = table == nullptr && infers_ ? &kUndescribed : names_.rename(unsigned_.mark(record, table), is_from_index(record));
   if (const std::string_view mappings = header_or_empty(record, documents::kMappingHeader); table != nullptr && !mappings.empty())
     table = &rows_.copy_mappings(index_, *table, mappings);
-  if (table != nullptr && rows_.write(index_, *table, document, settings_.mode == Mode::kUpsert, json)) return;
-  payload_.append_to(source_.erase());
+  AddedTime time;
+  if (!settings_.time_field.empty() && !document[settings_.time_field].exists() && !is_from_index(record))
+    time = {.field = settings_.time_field, .text = us_to_rfc3339(record.event_time_us())};
+  if (table != nullptr && rows_.write(index_, *table, document, time, settings_.mode == Mode::kUpsert, json)) return;
+  payload_.append_to(source_.erase(), time.field, time.text);
   json.raw(source_);
 }
 
@@ -277,7 +280,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
     json.end_object();
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
-    payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", timestamp_text(record.event_time_us()));
+    payload_.append_to(out, document[kStreamTimeField].exists() ? "" : kStreamTimeField, timestamp_text(record.event_time_us()));
   } else {
     begin_item("index", out);
     JsonWriter json(out);

@@ -18,6 +18,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.value_alias("mode", "index", "insert");
   b.optional("id", &Settings::id, "", {.min = 0, .max = 1024},
              "Name template of the document ID, such as `{key}`. Empty means the record's position in the log.");
+  b.optional("time_field", &Settings::time_field, "", {.min = 0, .max = 255},
+             "Field that gets the record's time, unless the document has it. A mirror and a copy of an index get none.");
   b.optional("default_id", &Settings::default_id, DefaultId::kPosition,
              "The ID without `id`. `kafka` is `TOPIC+PARTITION+OFFSET`, which repeats if the topic is created again.");
   b.optional("key_format", &Settings::key_format, KeyFormat::kText,
@@ -77,6 +79,11 @@ void Settings::validate() const {
   }
   NameTemplate::refuse("/url", url);
   NameTemplate::refuse("/pipeline", pipeline);
+  NameTemplate::refuse("/time_field", time_field);
+  if (time_field.starts_with('_') || time_field.find('.') != std::string::npos)
+    throw ConfigError("/time_field", "the name cannot start with an underscore or contain a dot", "use a name such as @timestamp");
+  if (mode == Mode::kDataStream && !time_field.empty() && time_field != kStreamTimeField)
+    throw ConfigError("/time_field", "a data stream has its time in @timestamp", "remove `time_field`");
   NameTemplate::refuse("/checkpoint_index", checkpoint_index);
   if (!is_index_name(checkpoint_index) || std::ranges::any_of(checkpoint_index, [](char c) { return c >= 'A' && c <= 'Z'; })) {
     throw ConfigError("/checkpoint_index", "the index name is invalid or not in lower case", kIndexNameRule);

@@ -42,11 +42,14 @@ constexpr auto enum_names(Mapping /*tag*/) {
   return std::to_array<EnumName<Mapping>>({{"dynamic", Mapping::kDynamic}, {"connect_schema", Mapping::kConnectSchema}});
 }
 
+inline constexpr std::string_view kStreamTimeField = "@timestamp";
+
 struct Settings : BulkSettings, GapSettings, tables::TableSettings {
   std::vector<std::string> failover_urls{};
   std::string index{};
   Mode mode = Mode::kInsert;
   std::string id{};
+  std::string time_field{};
   DefaultId default_id = DefaultId::kPosition;
   KeyFormat key_format = KeyFormat::kText;
   OnTombstone on_tombstone = OnTombstone::kAuto;

@@ -122,9 +122,9 @@ void validate_named_objects(const SinkSettings& s) {
 void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("path_template", &SinkSettings::path_template, kDefaultPathTemplate, {.min = 0, .max = 400},
              "Directory part of each object key.");
-  b.optional(
-      "path_time", &SinkSettings::path_time, PathTime::kLog,
-      "Timestamp for the path: the log append time, or the record's origin time if it has one. `wall` and `field` need `object_template`.");
+  b.optional("path_time", &SinkSettings::path_time, PathTime::kLog,
+             "Time for the path: `origin` is the record's time, and `log` the time when Sluice stored the record. `wall` and `field` need "
+             "`object_template`.");
   bind_named_objects(b);
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");

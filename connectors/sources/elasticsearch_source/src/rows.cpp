@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/paging/json_response.hpp>
+#include <sluice/time/rfc3339.hpp>
 #include <sluice/values/inference.hpp>
 
 #include "connectors/lib/documents/index_headers.hpp"
@@ -78,6 +79,13 @@ void write_value(JsonValue value, JsonValue field, JsonValue parsed, JsonWriter&
     const bool is_parsed = kind == TypeKind::kTimestampTz && json_element(parsed).exists() && !json_element(parsed, 1).exists();
     row.value(is_parsed ? json_element(parsed) : value);
   }
+}
+
+// The time in `@timestamp`. The server has parsed any format other than RFC 3339. Returns 0 if there is none.
+std::int64_t time_of_document(JsonValue hit) {
+  constexpr std::string_view kField = "@timestamp";
+  if (const auto written = rfc3339_to_us(hit["_source"][kField].text())) return *written;
+  return rfc3339_to_us(json_element(hit["fields"][kField]).text()).value_or(0);
 }
 
 }  // namespace
@@ -171,6 +179,7 @@ void Rows::write_typed_fields(JsonValue mapping, JsonValue hit, JsonWriter& row)
 }
 
 void Rows::convert(const std::string& index, JsonValue hit, Item& item) const {
+  item.event_time_us = time_of_document(hit);
   JsonWriter row(item.payload);
   row.begin_object();
   if (settings_.index_in_key) row.key("_index").string(index);

@@ -69,7 +69,7 @@ void MongodbSource::poll(const PollRequest& request, SourceWriter& writer) {
     } else {
       const SourceRecord view{.key = record.key,
                               .payload = record.payload,
-                              .origin_timestamp_us = context_.wall_us(),
+                              .origin_timestamp_us = record.time_us != 0 ? record.time_us : context_.wall_us(),
                               .format = Format::kJson,
                               .topic = record.topic};
       if (writer.append(view, record.is_heartbeat ? Route{.output = 1, .partition = 0} : Route()) == AppendResult::kFull) break;
@@ -164,7 +164,11 @@ void MongodbSource::read_changes() {
 void MongodbSource::queue_records(const BsonValue& event, bool ends_copy) {
   auto records = settings_.is_debezium() ? debezium_records(settings_, event, position_, ends_copy, context_.wall_us() / 1000)
                                          : change_records(settings_, event);
-  for (OutputRecord& record : records) steps_.push_back({.record = std::move(record)});
+  const BsonValue wall = event["wallTime"];
+  for (OutputRecord& record : records) {
+    if (wall.exists()) record.time_us = std::clamp<std::int64_t>(wall.number(), 0, INT64_MAX / 1000) * 1000;
+    steps_.push_back({.record = std::move(record)});
+  }
 }
 
 // MongoDB's connector sends a heartbeat only while it is idle, and only for a new token.

@@ -2,6 +2,7 @@
 // Turns change events into records.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -15,6 +16,7 @@ struct OutputRecord {
   std::string key{};
   std::optional<std::string> payload{};
   bool is_heartbeat = false;
+  std::int64_t time_us = 0;  // of the change; 0 if the event does not have it
 };
 
 // The envelopes `change` and `document`, as MongoDB's Kafka connector writes them.
