@@ -2,6 +2,7 @@
 """mongodb_source against a replica set, written with PyMongo."""
 import json
 import random
+import time
 from datetime import datetime
 
 import bson
@@ -78,6 +79,17 @@ class Source(catalogue.SourceCase):
         self.assertEqual(*({each["n"]: each.get("version") for each in side if each} for side in (latest.values(), self.db.t.find())))
         self.assertEqual(len({str(event["_id"]) for event in events}), len(events))
         self.expect_healthy()
+
+    def test_a_change_that_is_read_late_keeps_its_time(self):
+        self.follow(self.create())
+        self.send([{"_id": 1}])
+        self.events(1)
+        self.daemon.stop()
+        self.send([{"_id": 2}])
+        written_us = time.time_ns() // 1000
+        self.daemon.start()
+        self.wait(lambda: any(event["documentKey"] == {"_id": 2} for event in self.events()), "the late change")
+        self.assertLessEqual(self.daemon.consume()[-1]["origin_timestamp_us"], written_us)
 
     def test_the_stream_continues_after_drops_and_renames(self):
         settings = self.create()
