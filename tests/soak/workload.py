@@ -142,11 +142,13 @@ class Workload:
         topics = {topic["name"] for topic in self.daemon.get("topics")["topics"] if topic["name"].startswith("shop/public.part_")}
         return topics == {f"shop/public.{table}" for table in self.tables}
 
-    def play_round(self) -> None:
+    def play_round(self, *, healthy: bool = False) -> None:
+        """A healthy round has no outage, and keeps the credentials."""
         self.round += 1
-        self.rotate_credentials()
+        if not healthy:
+            self.rotate_credentials()
         self.replace_job()
-        outage = self.random.choice(["none", "receiver", "postgres"])
+        outage = "none" if healthy else self.random.choice(["none", "receiver", "postgres"])
         self.receiver.status = 503 if outage == "receiver" else 200
         self.rotate_log()
         self.post_event()

@@ -42,12 +42,12 @@ def start_server(test: unittest.TestCase, kind, *arguments):
 class Prometheus(Server):
     """Scrapes one running daemon."""
 
-    def __init__(self, directory, daemon):
+    def __init__(self, directory, daemon, rules=None):
         super().__init__(directory)
         job = {"job_name": "sluice", "static_configs": [{"targets": [f"127.0.0.1:{daemon.port()}"]}]}
         config = {"global": {"scrape_interval": "1s", "evaluation_interval": "500ms"}, "rule_files": ["alerts.yml"], "scrape_configs": [job]}
         (directory / "prometheus.yml").write_text(json.dumps(config))
-        (directory / "alerts.yml").write_text(shortened(RULES))
+        (directory / "alerts.yml").write_text(rules or shortened(RULES))
 
     def command(self):
         return [program("prometheus"), "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", f"--web.listen-address=127.0.0.1:{self.port}"]
