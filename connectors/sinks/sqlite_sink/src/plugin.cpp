@@ -39,11 +39,11 @@ class SqliteSink final : public Sink {
 
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override {
     if (rows_) return rows_->assign(parts, resume_next);
-    mirror_->assign(parts);
+    open_mirror().assign(parts);
     mirror_->start_maintenance();
   }
   void write(const Batch& batch, WriteResult& result) override {
-    rows_ ? rows_->write_records(batch, result) : mirror_->write(batch, result);
+    rows_ ? rows_->write_records(batch, result) : open_mirror().write(batch, result);
   }
   [[nodiscard]] bool takes_blocks() const override { return rows_ && !target_->names_use_content(); }
   void write_blocks(const BlockBatch& batch, BlockResult& result) override { rows_->write_plain_blocks(batch, result); }
@@ -57,11 +57,7 @@ class SqliteSink final : public Sink {
   }
 
   std::string act(const ActionRequest& request) {
-    if (request.name == kCheckOpenResources.name) {
-      ResourceReport report;
-      if (auto replaced = target_->check_file()) report.conditions.push_back(*std::move(replaced));
-      return report.json();
-    }
+    if (request.name == kCheckOpenResources.name) return check_resources().json();
     if (!config_.load.direct) compare::reject_request("the sink has no direct load");
     return rows_->commit_load(request.arguments);
   }
@@ -72,6 +68,21 @@ class SqliteSink final : public Sink {
   }
 
  private:
+  // An idle sink must complete a moved file too, because a crash would leave its last rows in the WAL.
+  ResourceReport check_resources() {
+    ResourceReport report;
+    if (auto replaced = target_->check_file()) {
+      report.conditions.push_back(*std::move(replaced));
+      mirror_.reset();  // its thread uses the connection
+      target_->checkpoint_old_file();
+    }
+    return report;
+  }
+  mirror::Mirror& open_mirror() {
+    if (!mirror_) target_->require_same_file();
+    return mirror_.value();
+  }
+
   const Config config_;
   Context& context_;
   std::optional<Target> target_;

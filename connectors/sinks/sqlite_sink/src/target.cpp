@@ -36,6 +36,10 @@ Target::Target(Database database, const std::string& path, const std::string& ta
       wal_(wal_path(*this)),
       names_("/table", table_template, {.literal_braces = true}) {}
 
+Target::~Target() {
+  if (file_.is_replaced() || wal_.is_replaced()) checkpoint_old_file();
+}
+
 std::optional<Condition> Target::check_file() {
   const std::scoped_lock lock(files_mutex_);
   if (replaced_ || (!file_.is_replaced() && !wal_.is_replaced())) return replaced_;
@@ -51,10 +55,14 @@ std::optional<Condition> Target::check_file() {
 void Target::require_same_file() {
   const std::optional<Condition> replaced = check_file();
   if (!replaced) return;
-  // SQLite does not checkpoint a moved file when it closes it. That file would lack its last rows, and its successor would get its WAL.
-  rollback();
-  sqlite3_wal_checkpoint_v2(handle(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr);
+  checkpoint_old_file();
   throw ConnectorError(replaced->code, replaced->text, {.hint = replaced->hint});
+}
+
+void Target::checkpoint_old_file() noexcept {
+  if (sqlite3_get_autocommit(handle()) == 0) sqlite3_exec(handle(), "ROLLBACK", nullptr, nullptr, nullptr);
+  if (is_checkpointed_) return;
+  is_checkpointed_ = sqlite3_wal_checkpoint_v2(handle(), nullptr, SQLITE_CHECKPOINT_TRUNCATE, nullptr, nullptr) == SQLITE_OK;
 }
 
 void Target::begin() {

@@ -13,12 +13,18 @@ class Target final : public sqlite_mirror::SqliteTarget {
  public:
   // `path` is the one that `database` was opened with. `context` outlives the target.
   Target(Database database, const std::string& path, const std::string& table_template, const Context& context);
+  ~Target() override;
 
   // These throw ConnectorError if the file has been replaced, so that its rows do not count as delivered.
   void begin() override;
   void commit() override;
   // Returns a condition if the database or its WAL has been deleted or replaced. The first such call also raises it as a lasting one.
   [[nodiscard]] std::optional<Condition> check_file();
+  // Throws ConnectorError if check_file() finds a replacement.
+  void require_same_file();
+  // Call it after a replacement. SQLite does not checkpoint a moved file when it closes it, so that file would lack its last rows, and its
+  // successor would get its WAL.
+  void checkpoint_old_file() noexcept;
 
   [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
   // The table of a plain row. Throws RecordError.
@@ -39,10 +45,9 @@ class Target final : public sqlite_mirror::SqliteTarget {
   void append_value(const mirror::Table& table, sqlite3_stmt* row, int column, std::string& out) override;
 
  private:
-  void require_same_file();
-
   const Context& context_;
-  std::mutex files_mutex_;  // guards the next three, because a mirror has a second thread
+  bool is_checkpointed_ = false;  // from then on, the WAL may belong to the successor
+  std::mutex files_mutex_;        // guards the next three, because a mirror has a second thread
   FileIdentity file_;
   FileIdentity wal_;
   std::optional<Condition> replaced_;
