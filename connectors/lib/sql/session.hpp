@@ -62,6 +62,8 @@ class Session {
   // Throws unless the server and the configured table are usable.
   virtual void check() = 0;
   virtual void create_offsets_table_if_missing() = 0;
+  // Whether a new session would have to scan tables to rebuild the state of this one.
+  [[nodiscard]] virtual bool is_costly_to_replace() const { return false; }
 
   // Begins the transaction of a direct load, and prepares its table. Returns the token for LoadSteps::status.
   [[nodiscard]] virtual std::string begin_direct_load(std::string_view /*connector*/) { return {}; }

@@ -25,7 +25,8 @@ void delete_unused_offsets(Session& session, std::string_view table, std::string
 }  // namespace
 
 std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
-  if (statement == "BEGIN" && !settings_.load.is_set && session_age_.is_exceeded(context_)) session_.reset();
+  if (session_ && statement == "BEGIN" && !settings_.load.is_set && session_age_.is_exceeded(context_, session_->is_costly_to_replace()))
+    session_age_.renew(context_, [this] { session_ = connect_(); });
   for (auto session = std::move(session_);; session.reset()) {
     const bool reused = session != nullptr;
     if (!reused) {

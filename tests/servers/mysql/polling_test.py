@@ -5,6 +5,7 @@ import itertools
 import json
 import unittest
 
+from tests.support.clock import WallClock
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
@@ -54,6 +55,32 @@ class Polling(unittest.TestCase):
 
         goal = selects() + 60
         wait_for(lambda: selects() > goal, "more rounds")
+
+    def test_old_connections_are_replaced_once_new_ones_are_accepted(self):
+        self.sql("CREATE TABLE t (id SERIAL); CREATE TABLE copy (id BIGINT); CREATE USER aging IDENTIFIED BY 'a-password'; GRANT ALL ON *.* TO aging")
+        login = self.server.login(self.name) | {"username": "aging", "password": "a-password"}
+        files = {"poll": self.source(table="t", cursor_columns=["id"], **login), "out": connector_file("out", "mysql_sink", 'topic = "t"', table="copy", **login)}
+        daemon = self.enterContext(Daemon(BUILD, files))
+        clock = WallClock(daemon)
+        daemon.start()
+        counts = itertools.count(1)
+
+        def sessions():
+            for count in next(counts), next(counts):
+                self.sql(f"INSERT INTO t VALUES ({count})")
+                wait_for(lambda count=count: daemon.delivered("out") == count, f"{count} rows")
+            return set(self.sql("SELECT id FROM information_schema.processlist WHERE user = 'aging'"))
+
+        first = sessions()
+        self.sql("ALTER USER aging ACCOUNT LOCK")
+        clock.set(700)
+        self.assertEqual((len(first), sessions()), (2, first))
+        self.assertEqual(daemon.log().count("keeping the old connection"), 2)
+        self.sql("ALTER USER aging ACCOUNT UNLOCK")
+        clock.set(2100)
+        self.assertFalse(first & sessions())
+        self.assertEqual([int(number) for number, in self.sql("SELECT id FROM copy ORDER BY id")], [1, 2, 3, 4, 5, 6])
+        self.assertEqual([daemon.status(key)[count] for key in files for count in ("retries", "restarts")], [0] * 4)
 
     def test_waits_for_a_late_commit_and_passes_a_rollback(self):
         self.sql("CREATE TABLE t (id SERIAL)")

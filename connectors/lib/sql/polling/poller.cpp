@@ -19,14 +19,16 @@ void Poller::run_statements(const std::function<void()>& statements) const {
 
 Poller::Readers Poller::take_readers() {
   const auto is_due = [this](const auto& reader) { return reader->next_round_ns() <= host_.monotonic_ns(); };
-  std::vector<std::uint64_t> next_rounds;
   if (age_.is_exceeded(host_) && std::ranges::all_of(readers_, &PageReader::is_between_rounds) && std::ranges::any_of(readers_, is_due)) {
-    for (const auto& reader : std::exchange(readers_, {})) next_rounds.push_back(reader->next_round_ns());
+    age_.renew(host_, [this] {
+      Readers readers = connect();
+      for (std::size_t i = 0; i < readers.size(); ++i) readers[i]->set_next_round_ns(readers_[i]->next_round_ns());
+      readers_ = std::move(readers);
+    });
   }
   if (!readers_.empty()) return std::exchange(readers_, {});
   Readers readers = connect();
   age_.reset(host_);
-  for (std::size_t i = 0; i < next_rounds.size(); ++i) readers[i]->set_next_round_ns(next_rounds[i]);
   return readers;
 }
 

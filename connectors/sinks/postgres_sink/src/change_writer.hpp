@@ -57,6 +57,7 @@ class ChangeWriter {
   void forget();
   // Call outside a transaction.
   void drop_unused_locators();
+  [[nodiscard]] bool has_locators() const { return locators_.has_filled_any(); }
 
  private:
   friend class BlockWriter;

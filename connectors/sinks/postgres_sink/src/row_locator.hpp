@@ -36,6 +36,7 @@ class RowLocators {
   void forget();
   // Runs outside a transaction. Returns whether it dropped the locators. Autovacuum cannot freeze a temporary table, so none may stay long.
   bool drop_unused();
+  [[nodiscard]] bool has_filled_any() const { return first_fill_ns_ != 0; }
 
  private:
   void fill(Locator& locator, const TargetTable& table, const RowChange& change);

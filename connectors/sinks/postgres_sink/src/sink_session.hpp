@@ -40,6 +40,7 @@ class SinkSession final : public sql::Session, private sql::TableEditor {
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
+  [[nodiscard]] bool is_costly_to_replace() const override { return writer_.has_locators(); }
   [[nodiscard]] std::string begin_direct_load(std::string_view connector) override;
   void start_transaction() override;
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
