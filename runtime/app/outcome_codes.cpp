@@ -117,7 +117,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "writers are not paused."},
       {"pipeline.stalled", kRetry,
        "A call of the plugin made no progress, so the daemon cancelled it and reopened the connector. The limit is 5 minutes, ten times "
-       "`stall_after` or twice the plugin's `timeout`, whichever is longest. It doubles each time."},
+       "`stall_after` or twice the plugin's `timeout`, whichever is longest. It doubles each time, and by default goes back after an hour "
+       "without such a call. If the plugin ignores the cancellation, restart the daemon."},
       {"pipeline.long_call", kRetry,
        "The connector waits for a server that is still working, so the daemon does not reopen it. If this lasts, look for locks on the "
        "server."},

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <functional>
 #include <iterator>
+#include <thread>
 #include <tuple>
 
 #include <fmt/format.h>
@@ -35,7 +36,9 @@ class ConnectorServices final : public plugin::HostServices {
     log_.write(level_of(level), message);
   }
   void wake() override {
-    if (is_sink_) board_->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.call_is_alive(now); });
+    // Another thread of a source only announces input.
+    if (is_sink_ || std::this_thread::get_id() == worker_thread_)
+      board_->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.call_is_alive(now); });
     woken_->store(true, std::memory_order_release);
     inbox_->ring();
   }
@@ -66,6 +69,7 @@ class ConnectorServices final : public plugin::HostServices {
   std::shared_ptr<Inbox> inbox_;
   std::shared_ptr<std::atomic<bool>> woken_;
   bool is_sink_;
+  const std::thread::id worker_thread_ = std::this_thread::get_id();
 };
 
 std::string log_name(const WorkerContext& context) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/supervisor/runner.hpp"
 
+#include <algorithm>
 #include <vector>
 
 #include <fmt/format.h>
@@ -150,7 +151,10 @@ bool Runner::is_restarting() const {
 
 std::optional<Instant> Runner::call_silent_since() const {
   std::optional<Instant> since;
-  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) { since = tracker.call_silent_since(); });
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant) {
+    since = tracker.call_silent_since();
+    if (since) since = std::max(since, tracker.retry_at());
+  });
   return since;
 }
 

@@ -34,10 +34,12 @@ class Runner : public std::enable_shared_from_this<Runner> {
   [[nodiscard]] std::weak_ptr<Worker> request_restart(Instant deadline, std::shared_ptr<OutcomeWindow> outcomes,
                                                       std::shared_ptr<DeadLetterWriter> dead_letters);
   [[nodiscard]] bool is_restarting() const;
-  // See StateTracker.
+  // See StateTracker. A wait that the plugin has announced, such as for a Retry-After, is no silence.
   [[nodiscard]] std::optional<Instant> call_silent_since() const;
   // Cancels the session's plugin call, and begins another session. Returns false if the session is already ending.
   [[nodiscard]] bool interrupt(const plugin::Outcome& why);
+  // Shows `outcome` as the last error.
+  void report(const plugin::Outcome& outcome) const { context_.board->report(outcome); }
   // Returns when the session of a requested restart has begun.
   void wait_restarted(Instant until);
   void request_stop(Instant deadline);

@@ -273,10 +273,12 @@ const sluice_connector_factory g_factory = {
     .count = 2,
     .descriptor = [](std::uint32_t index) -> const sluice_descriptor* { return index < 2 ? &g_descriptors[index] : nullptr; },
     .config_schema = [](std::uint32_t, const sluice_bytes_writer* out) { return out->write(out->host_data, "{}", 2); },
-    .create_sink = [](std::uint32_t, const sluice_host*, const sluice_outcome_writer*) -> const sluice_sink* {
+    .create_sink = [](std::uint32_t, const sluice_host* host, const sluice_outcome_writer*) -> const sluice_sink* {
+      g_backend->host = host;
       return &(new FakeSinkInstance(*g_backend))->table;
     },
-    .create_source = [](std::uint32_t, const sluice_host*, const sluice_outcome_writer*) -> const sluice_source* {
+    .create_source = [](std::uint32_t, const sluice_host* host, const sluice_outcome_writer*) -> const sluice_source* {
+      g_backend->host = host;
       return &(new FakeSourceInstance(*g_backend))->table;
     },
 };

@@ -68,6 +68,7 @@ class FakeBackend {
   std::function<std::optional<std::string>()> on_idle;  // a state that comes without records
 
   // --- sink side
+  std::atomic<const sluice_host*> host{nullptr};  // of the newest instance, on either side
   [[nodiscard]] std::vector<Delivered> delivered() const;
   void clear_delivered();
   std::atomic<int> opens{0};

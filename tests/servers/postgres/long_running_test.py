@@ -46,6 +46,49 @@ class LongRunning(unittest.TestCase):
         self.assertEqual(self.sql("SELECT array_agg(id ORDER BY id) FROM copy"), "{1,2,3,4,5}")
         self.assertEqual([daemon.status(key)[count] for key in files for count in ("retries", "restarts")], [0] * 4)
 
+    def test_old_connections_stay_while_new_ones_are_refused(self) -> None:
+        self.sql("CREATE ROLE job LOGIN SUPERUSER PASSWORD 'first-password'")
+        uri = "postgresql://job:first-password@" + self.uri.split("@")[1]
+        files = {"t": self.source("t", uri, table="t"), "out": connector_file("out", "postgres_sink", TOPIC, connection=uri, table="copy")}
+        daemon = self.enterContext(Daemon(BUILD, files))
+        clock = WallClock(daemon)
+        daemon.start()
+        wait_for(lambda: daemon.delivered("out") == 1, "the first row")
+        self.sql("ALTER ROLE job NOLOGIN")
+        clock.set(700)
+        for count in 2, 3:
+            self.sql(f"INSERT INTO t VALUES ({count})")
+            wait_for(lambda count=count: daemon.delivered("out") == count, f"{count} rows")
+        self.assertEqual(daemon.log().count("keeping the old connection"), 2)
+        self.assertEqual([daemon.status(key)[count] for key in files for count in ("retries", "restarts")], [0] * 4)
+
+    def test_a_mirror_keeps_the_connection_that_has_its_row_locators(self) -> None:
+        self.sql("CREATE TABLE keyless AS SELECT generate_series(1, 100) AS n; ALTER TABLE keyless REPLICA IDENTITY FULL")
+        self.sql("CREATE DATABASE mirror")
+        files = {"in": connector_file("in", "postgres_cdc_source", TOPIC, connection=self.uri, tables=["public.keyless"], whole_transactions=True),
+                 "out": connector_file("out", "postgres_sink", TOPIC, connection=self.server.uri("mirror"), mode="cdc", create_tables=True)}
+        daemon = self.enterContext(Daemon(BUILD, files))
+        clock = WallClock(daemon)
+        daemon.start()
+
+        def locator_after(statement: str) -> str:
+            self.sql(statement)
+            wait_for(lambda: self.server.digest("mirror", "keyless") == self.server.digest("postgres", "keyless"), "equal tables")
+            return self.server.sql("mirror", "SELECT oid FROM pg_class WHERE relpersistence = 't' AND relkind = 'r'")
+
+        locator_after("SELECT 1")
+        locator = wait_for(lambda: locator_after("UPDATE keyless SET n = n + 100 WHERE n % 2 = 0"), "the locator")
+        clock.set(700)
+        self.assertEqual(locator_after("DELETE FROM keyless WHERE n = 1"), locator)
+
+    def test_a_poll_of_many_short_statements_is_no_stall(self) -> None:
+        views = [f"slow{number}" for number in range(15)]
+        self.sql("".join(f"CREATE VIEW {view} AS SELECT id FROM t WHERE (SELECT pg_sleep(1)::text = 'never');" for view in views))
+        source = connector_file("in", "postgres_source", TOPIC, 'stall_after = "10s"', connection=self.uri, tables=views, read_all=True)
+        daemon = self.enterContext(Daemon(BUILD, {"in": source})).start()
+        wait_for(lambda: daemon.status("in")["state"] == "running", "the source")
+        self.assertFalse(happens_within(lambda: daemon.status("in")["state"] != "running", len(views), interval=0.2))
+
     def test_a_dead_proxy_reopens_its_source_and_a_long_statement_goes_on(self) -> None:
         proxy, is_dead = self.enterContext(FaultyProxy()), threading.Event()
 

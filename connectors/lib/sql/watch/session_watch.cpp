@@ -80,6 +80,15 @@ void SessionWatch::start(ServerSession session, Connect connect) {
   is_started_ = true;
 }
 
+void SessionWatch::end_wait() {
+  wait_.store((wait_.load(std::memory_order_relaxed) | 1U) + 1, std::memory_order_relaxed);
+  const Clock::time_point now = Clock::now();
+  if (now - shown_alive_ < kSampleInterval) return;
+  shown_alive_ = now;
+  // A one-off job has no stall limit, and would not take a source that wakes it for idle.
+  if (!context_.is_one_off()) context_.wake();
+}
+
 void SessionWatch::interrupt() const {
   ::shutdown(socket_, SHUT_RDWR);
 }

@@ -48,7 +48,8 @@ class SessionWatch {
 
   // Repeated calls continue the same wait.
   void begin_wait() { wait_.store(wait_.load(std::memory_order_relaxed) | 1U, std::memory_order_relaxed); }
-  void end_wait() { wait_.store((wait_.load(std::memory_order_relaxed) | 1U) + 1, std::memory_order_relaxed); }
+  // Every few seconds, it also tells the daemon that the call is alive, which may consist of many short statements.
+  void end_wait();
 
   // Makes all I/O on the socket fail. Any thread may call it.
   void interrupt() const;
@@ -67,6 +68,7 @@ class SessionWatch {
   const Context& context_;
   const int socket_;  // a duplicate, because the client libraries close their own after an error
   const std::chrono::steady_clock::time_point opened_ = std::chrono::steady_clock::now();
+  std::chrono::steady_clock::time_point shown_alive_ = opened_;  // of the client's thread
   ServerSession session_;
   Connect connect_;
   std::atomic<bool> is_started_ = false;  // publishes session_ and connect_
