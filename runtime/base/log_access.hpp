@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -19,7 +20,12 @@ void write_at_any_level(std::string_view message);
 // Writes the text as it is, after the lines that are queued. Does not wait for the reader of standard error; call flush() before exiting.
 void print_to_stderr(std::string_view text);
 
-// Applies mask_data() with every secret that add_secrets() has received.
+// Like add_secrets(), for the secrets of a connector, which can rotate.
+void add_connector_secrets(const std::vector<std::string>& secrets);
+// Forgets the secrets of connectors, except for `in_use` and the last 256 others.
+void retain_connector_secrets(const std::set<std::string>& in_use);
+
+// Applies mask_data() with every secret that the log masks.
 [[nodiscard]] std::string mask_known_secrets(std::string_view text);
 
 // Passes each line to `receiver` instead of writing it, with secrets masked and repeats dropped. The receiver must not log.

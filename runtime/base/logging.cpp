@@ -7,6 +7,7 @@
 #include <chrono>
 #include <memory>
 #include <mutex>
+#include <set>
 
 #include <spdlog/logger.h>
 #include <spdlog/sinks/stdout_sinks.h>
@@ -26,6 +27,7 @@ namespace {
 constexpr std::chrono::seconds kRepeatWindow{30};
 constexpr std::chrono::seconds kStderrFlushWait{1};
 constexpr std::size_t kMessageBytesMax = 16 * 1024;
+constexpr std::size_t kUnusedSecretsMax = 256;
 constexpr std::array<std::string_view, 5> kLevelNames{"trace", "debug", "info", "warn", "error"};
 
 std::string json_string(std::string_view text) {
@@ -59,7 +61,27 @@ class LogWriter {
   }
   void add_secrets(const std::vector<std::string>& secrets) {
     const std::lock_guard lock(mutex_);
+    lasting_secrets_.insert(secrets.begin(), secrets.end());
     for (const std::string& secret : secrets) secrets_.add(secret);
+  }
+  void add_connector_secrets(const std::vector<std::string>& secrets) {
+    const std::lock_guard lock(mutex_);
+    for (const std::string& secret : secrets) {
+      std::erase(connector_secrets_, secret);
+      connector_secrets_.push_back(secret);
+      secrets_.add(secret);
+    }
+  }
+  void retain_connector_secrets(const std::set<std::string>& in_use) {
+    const std::lock_guard lock(mutex_);
+    std::erase_if(connector_secrets_, [&](const std::string& secret) { return in_use.contains(secret); });
+    if (connector_secrets_.size() > kUnusedSecretsMax) {
+      connector_secrets_.erase(connector_secrets_.begin(), connector_secrets_.end() - kUnusedSecretsMax);
+      secrets_ = SecretMasker(connector_secrets_);
+      for (const std::string& secret : lasting_secrets_) secrets_.add(secret);
+    }
+    connector_secrets_.insert(connector_secrets_.end(), in_use.begin(), in_use.end());
+    for (const std::string& secret : in_use) secrets_.add(secret);
   }
   void divert(Receiver receiver) {
     const std::lock_guard lock(mutex_);
@@ -146,7 +168,9 @@ class LogWriter {
   std::atomic<Level> level_{Level::kInfo};
   Format format_ = Format::kText;
   Receiver receiver_;
-  SecretMasker secrets_;
+  std::set<std::string> lasting_secrets_;
+  std::vector<std::string> connector_secrets_;  // the most recently used comes last
+  SecretMasker secrets_;                        // of both
   RecentLog recent_;
   RepeatFilter repeats_{kRepeatWindow};
   // A command waits for the reader of its standard error. The daemon must not, because every thread logs under mutex_.
@@ -179,6 +203,12 @@ void start(Level level, Format format) {
 }
 void add_secrets(const std::vector<std::string>& secrets) {
   log_writer().add_secrets(secrets);
+}
+void add_connector_secrets(const std::vector<std::string>& secrets) {
+  log_writer().add_connector_secrets(secrets);
+}
+void retain_connector_secrets(const std::set<std::string>& in_use) {
+  log_writer().retain_connector_secrets(in_use);
 }
 void flush() {
   log_writer().flush();

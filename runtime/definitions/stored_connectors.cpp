@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/base/logging.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/known_plugins.hpp"
@@ -81,7 +81,7 @@ Result<config::ConnectorConfig> StoredConnectors::load(const std::string& key, c
     document.positions.origin.job_table = config::table_of_end(key.substr(job.size() + 1), document.text("type"));
   auto reading = config::read_definition(document.tree(), daemon, schemas, config::ReadFor::kRunning);
   if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
-  logging::add_secrets(reading.config->secrets);
+  logging::add_connector_secrets(reading.config->secrets);
   return *std::move(reading.config);
 }
 

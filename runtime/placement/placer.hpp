@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/placement/api_forwarder.hpp"
@@ -22,6 +23,8 @@ class Placer {
   [[nodiscard]] virtual bool has_peers() const { return false; }
   // The name of a reachable node that has a connector file with this key.
   [[nodiscard]] virtual std::optional<std::string> node_with_file(const std::string& /*key*/) { return std::nullopt; }
+  // The connectors that their owner runs with other settings than this node has.
+  [[nodiscard]] virtual std::set<std::string> conflicting_connectors() { return {}; }
   // The sinks of all nodes, on a back end that has retention holds. Must not block.
   [[nodiscard]] virtual std::vector<pipeline::KnownSink> peer_sinks() const { return {}; }
   // Adds what an idle connector cannot see, such as an outage. Must not block.

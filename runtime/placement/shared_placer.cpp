@@ -86,6 +86,16 @@ void SharedPlacer::publish_inventory() {
   published_ = std::move(inventory);
 }
 
+std::set<std::string> SharedPlacer::conflicting_connectors() {
+  const Overview overview = current_overview();
+  const std::optional<std::size_t> self = overview.find_node(name_);
+  std::set<std::string> keys;
+  for (const auto& [key, assignment] : overview.assignments) {
+    if (self && assignment.owner && std::ranges::count(overview.conflicts_with_owner(key), *self) > 0) keys.insert(key);
+  }
+  return keys;
+}
+
 Overview SharedPlacer::with_absent_pins(Overview overview) const {
   const std::lock_guard lock(pins_mutex_);
   for (const auto& [key, pin] : pins_) {

@@ -32,6 +32,7 @@ class SharedPlacer : public Placer {
  public:
   std::vector<pipeline::Change> apply(const pipeline::DesiredState& loaded, bool dry_run) final;
   [[nodiscard]] bool has_peers() const final { return true; }
+  [[nodiscard]] std::set<std::string> conflicting_connectors() final;
   // Adds the warnings about plugin versions.
   void amend(pipeline::ConnectorStatus& status) const override;
   void request_stop() final {

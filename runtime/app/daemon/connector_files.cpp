@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "runtime/app/plugin_schemas.hpp"
-#include "runtime/base/logging.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/jobs/history.hpp"
 #include "runtime/config/jobs/job_set.hpp"
@@ -92,7 +92,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
 pipeline::DesiredState ConnectorFiles::accept(config::ConnectorSet set, const pipeline::DesiredState& previous) const {
   std::vector<definitions::Upgrade> upgrades;
   for (const config::ConnectorConfig& next : set.connectors) {
-    logging::add_secrets(next.secrets);
+    logging::add_connector_secrets(next.secrets);
     const auto old = std::ranges::find_if(previous.connectors, [&](const auto& other) { return other.config.key == next.key; });
     if (old != previous.connectors.end()) upgrades.push_back({&old->config, &next});
   }

@@ -14,11 +14,17 @@
 namespace sluice::app {
 namespace {
 
+bool reads_snapshot(const pipeline::ConnectorStatus& status) {
+  return status.type == config::ConnectorType::kSource &&
+         std::ranges::any_of(status.tables, [](const plugin::TableStatus& table) { return table.state == "snapshot"; });
+}
+
 bool needs_credentials(const pipeline::ConnectorStatus& status) {
   using enum pipeline::State;
   if (status.state == kRetrying || status.state == kError) return true;
   if ((status.state == kStalled || status.state == kConnecting) && status.last_error && status.last_error->at >= status.last_success_at)
     return true;
+  if (reads_snapshot(status)) return false;
   return std::ranges::any_of(status.resource_conditions, [](const plugin::Condition& condition) {
     return condition.code == pipeline::kCertificateExpiringCode || condition.code == pipeline::kCertificateExpiredCode ||
            condition.code == pipeline::kCheckFailedCode;
@@ -49,7 +55,7 @@ bool CredentialWatch::has_edits(const config::ConnectorConfig& connector) const 
 }
 
 std::vector<const config::ConnectorConfig*> CredentialWatch::poll(const pipeline::DesiredState& applied) {
-  std::set<std::string> in_need;
+  std::set<std::string> in_need = placer_.conflicting_connectors();
   for (const pipeline::ConnectorStatus& status : supervisor_.glance()) {
     if (needs_credentials(status)) in_need.insert(status.key);
   }

@@ -449,7 +449,8 @@ class Daemon {
                                    .apply = [this](const pipeline::DesiredState& desired, bool dry_run) { return apply(desired, dry_run); },
                                    .open_logs = open_logs,
                                    .before_load = [this] { removed_jobs_->note_purged_jobs(); },
-                                   .supervisor = *supervisor_});
+                                   .supervisor = *supervisor_,
+                                   .placer = *placer_});
     definitions_ = std::make_unique<definitions::Service>(
         definitions::Service::Options{.store = store_->definitions,
                                       .loader = *reloader_,

@@ -11,7 +11,7 @@
 
 #include "runtime/app/daemon/credential_files.hpp"
 #include "runtime/base/files.hpp"
-#include "runtime/base/logging.hpp"
+#include "runtime/base/log_access.hpp"
 #include "runtime/config/jobs/job_set.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/referenced_files.hpp"
@@ -43,6 +43,16 @@ std::vector<FileDescriptor> hold_plugin_releases(const pipeline::DesiredState& d
     if (seen.insert(file).second) held.push_back(plugin::hold_release(file));
   }
   return held;
+}
+
+// A connector of `before` may not have stopped yet.
+void retain_secrets(const pipeline::DesiredState& before, const pipeline::DesiredState& desired) {
+  std::set<std::string> in_use;
+  for (const auto* const state : {&before, &desired}) {
+    for (const pipeline::DesiredConnector& connector : state->connectors)
+      in_use.insert(connector.config.secrets.begin(), connector.config.secrets.end());
+  }
+  logging::retain_connector_secrets(in_use);
 }
 
 void log_reload(const pipeline::ReloadReport& report) {
@@ -79,7 +89,7 @@ Reloader::Reloader(const config::DaemonConfig& daemon, Options options)
       apply_(std::move(options.apply)),
       loaded_(std::make_shared<definitions::Loaded>(definitions::Loaded{daemon})),
       polls_store_(options.shared_store),
-      credential_watch_(options.supervisor, upgrades_),
+      credential_watch_(options.supervisor, options.placer, upgrades_),
       watch_interval_(daemon.reload.interval) {
   if (daemon.reload.watch) watch_.emplace(config::runs_job_set(daemon) ? daemon.job_paths : std::vector{daemon.connectors_dir});
   thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
@@ -189,7 +199,12 @@ void Reloader::refresh_credentials() {
       job_files.insert(connector->origin.file);
     }
   }
-  last_files_->desired = files_.load_again(job_files);
+  const pipeline::DesiredState before = std::exchange(last_files_->desired, files_.load_again(job_files));
+  // The other connectors of those jobs may be working with their old credentials.
+  for (const pipeline::DesiredConnector& other : before.connectors) {
+    const bool is_outdated = std::ranges::any_of(outdated, [&](const auto* one) { return one->key == other.config.key; });
+    if (!is_outdated && job_files.contains(other.config.origin.file)) last_files_->desired = files_.replace(other.config);
+  }
   (void)apply_all(*last_files_, refresh_stored(last_files_->daemon));
 }
 
@@ -279,6 +294,7 @@ pipeline::ReloadReport Reloader::apply_all(const ConnectorFiles::Loaded& files, 
   upgrades_.add_versions(before, desired, report.changes);
   if (restarts_outdated) upgrades_.restart_outdated(desired, /*dry_run=*/false, report.changes);
   log_reload(report);
+  retain_secrets(before, desired);
   schedule_retry(!timed_out_connectors(desired).empty());
   const std::lock_guard lock(request_mutex_);
   has_credentials_ = std::ranges::any_of(desired.connectors, [](const pipeline::DesiredConnector& connector) {

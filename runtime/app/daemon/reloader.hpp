@@ -40,6 +40,7 @@ class Reloader final : public definitions::Loader {
     ConnectorFiles::OpenLogs open_logs;
     std::function<void()> before_load;  // of the files; runs while no other load does
     const pipeline::Supervisor& supervisor;
+    placement::Placer& placer;
   };
 
   Reloader(const config::DaemonConfig& daemon, Options options);

@@ -4,6 +4,7 @@ import signal
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
+from tests.support.quiet_server import QuietHandler, QuietServer
 
 
 class Connectors(ClusterTest):
@@ -70,6 +71,34 @@ class Connectors(ClusterTest):
             (node.root / "connectors.d/drain.toml").unlink()
             node.cli("reload")
         eventually(lambda: other.get("connectors")["connectors"] == [], "the removal")
+
+    def test_standby_nodes_take_a_rotated_secret_when_the_owner_does(self):
+        accepted = ["Bearer first-token-111"]
+
+        class Receiver(QuietHandler):
+            def do_HEAD(self):
+                self.answer(200)
+
+            def do_POST(self):
+                self.read_body()
+                self.answer(200 if self.headers["Authorization"] in accepted else 401)
+
+        server = QuietServer(Receiver)
+        self.addCleanup(server.stop)
+        for node in self.nodes:
+            node.write("token", "first-token-111")
+            node.deploy("out", connector("out", "http_sink", "s/t", config=f'url = "{server.url}"\ntoken = "${{file:{node.root}/token}}"'))
+        self.cluster.form()
+        owner = self.cluster.owner("out")
+        owner.produce("s/t", ["{}"])
+        eventually(lambda: owner.delivered("out") == 1, "the first delivery")
+        accepted[:] = ["Bearer second-token-222"]
+        for node in self.nodes:
+            node.write("token", "second-token-222")
+        owner.produce("s/t", ["{}"])
+        eventually(lambda: owner.delivered("out") == 2, "the delivery with the new secret")
+        eventually(lambda: all("connector out changed" in node.log() for node in self.nodes), "the standby nodes")
+        eventually(lambda: not owner.get("cluster")["problems"], "equal settings")
 
 
 if __name__ == "__main__":

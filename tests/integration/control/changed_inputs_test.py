@@ -5,7 +5,7 @@ import tomllib
 import unittest
 
 from tests.support.command_line import BUILD, main
-from tests.support.connector_files import connector
+from tests.support.connector_files import connector, job_section
 from tests.support.daemon import Daemon
 from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.waiting import happens_within, wait_for
@@ -25,7 +25,7 @@ class ChangedInputs(unittest.TestCase):
                 self.read_body()
                 token = self.headers["Authorization"].removeprefix("Bearer ")
                 test.requests.append((token, self.client_address[1]))
-                self.answer(200 if token in test.accepted else 401)
+                self.answer(200 if token in test.accepted or self.path.endswith("/lenient") else 401)
 
         server = QuietServer(Receiver)
         self.addCleanup(server.stop)
@@ -34,6 +34,7 @@ class ChangedInputs(unittest.TestCase):
         (self.daemon.root / "secrets").mkdir()
         self.daemon.write("secrets/token", "first-token-111")
         self.text = connector("out", "http_sink", "s/t", config=f'url = "{server.url}"\ntoken = "${{file:{self.daemon.root}/secrets/token}}"')
+        self.url = server.url
         self.sent = 0
 
     def start(self) -> None:
@@ -79,6 +80,17 @@ class ChangedInputs(unittest.TestCase):
         self.assertEqual(self.deliver(), "first-token-111")
         self.daemon.cli("connector", "restart", "out")
         self.assertEqual(self.deliver(), "second-token-222")
+
+    def test_a_working_connector_of_the_same_job_is_left_alone(self) -> None:
+        token = f"${{file:{self.daemon.root}/secrets/token}}"
+        sinks = [job_section(f"sinks.{name}", "http_sink", url=f"{self.url}/{name}", token=token) for name in ("strict", "lenient")]
+        self.daemon.deploy("job", job_section("source", "random_source", rate=5) + "".join(sinks))
+        self.daemon.start()
+        wait_for(lambda: self.requests, "a request")
+        self.rotate("second-token-222")
+        wait_for(lambda: any(sent == "second-token-222" for sent, _ in self.requests), "the new secret")
+        self.daemon.wait_for_log("strict changed")
+        self.assertNotIn("lenient changed", self.daemon.log())
 
     def test_an_edit_of_the_job_waits_for_a_reload(self) -> None:
         self.start()

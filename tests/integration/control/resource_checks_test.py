@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The daemon notices what happens to a connector's certificates, files and other resources."""
 import contextlib
+import json
 import sqlite3
 import ssl
 import unittest
@@ -36,6 +37,29 @@ class Quota(sluice.ChunkedSink[Settings]):
         if left < 10:
             report.add_condition("quota.low", f"{settings.token.reveal()} has {left} requests left", hint="Buy more.")
         return report.result()
+"""
+SNAPSHOT = """import pathlib
+import sluice
+
+class Settings(sluice.Settings):
+    phase: pathlib.Path = sluice.setting("Holds the state of the table.")
+    token: sluice.Secret = sluice.setting("The token.")
+
+class Snapshot(sluice.Source[Settings]):
+    detached_actions = [sluice.CHECK_RESOURCES]
+
+    def open(self, state):
+        self.context.set_table("t", self.settings.phase.read_text())
+
+    def poll(self, writer):
+        self.context.set_table("t", self.settings.phase.read_text() or "snapshot")
+
+    def on_result(self, batch_id, stored):
+        pass
+
+    @classmethod
+    def act_detached(cls, settings, context, name, arguments):
+        raise sluice.ConnectorError("snapshot.login", "the token has expired")
 """
 
 
@@ -134,6 +158,18 @@ class SqliteFile(Case):
         self.deliver(2)
         self.assertEqual((rows(self.root / "old.db"), rows(self.database)), ([1], [2, 100]))
 
+    def test_a_file_that_is_moved_before_a_stop_keeps_its_rows(self) -> None:
+        self.database.rename(self.root / "old.db")
+        self.daemon.stop()
+        self.assertEqual(rows(self.root / "old.db"), [1])
+
+    def test_an_idle_sink_completes_a_moved_file(self) -> None:
+        self.database.rename(self.root / "old.db")
+        wait_for(lambda: (self.root / "out.db-wal").stat().st_size == 0, "the checkpoint")
+        self.assertEqual(rows(self.root / "old.db"), [1])
+        self.deliver(2)
+        self.assertEqual((rows(self.root / "old.db"), rows(self.database)), ([1], [2]))
+
     def test_a_deleted_wal_loses_no_row(self) -> None:
         (self.root / "out.db-wal").unlink()
         self.deliver(2)
@@ -143,6 +179,27 @@ class SqliteFile(Case):
         self.daemon.cli("connector", "pause", "out")
         self.database.unlink()
         self.await_conditions("out", "sqlite.file_replaced")
+
+
+class SqliteMirrorFile(Case):
+    def create_file(self) -> None:
+        with contextlib.closing(sqlite3.connect(self.root / "out.db")) as database:
+            database.executescript("PRAGMA journal_mode = WAL; CREATE TABLE t (id INTEGER PRIMARY KEY)")
+
+    def deliver(self, number: int) -> None:
+        event = {"op": "c", "before": None, "after": {"id": number}, "source": {"schema": "public", "table": "t"}}
+        self.daemon.post("topics/s/t/records", key=json.dumps({"id": number}), payload=json.dumps(event))
+        wait_for(lambda: self.daemon.delivered("out") == number, f"row {number}")
+
+    def test_an_idle_mirror_completes_a_moved_file(self) -> None:
+        self.create_file()
+        self.start("out", connector("out", "sqlite_sink", "s/t", config='path = "../out.db"\nmode = "cdc"'))
+        self.deliver(1)
+        (self.root / "out.db").rename(self.root / "old.db")
+        wait_for(lambda: (self.root / "out.db-wal").stat().st_size == 0, "the checkpoint")
+        self.create_file()
+        self.deliver(2)
+        self.assertEqual((rows(self.root / "old.db"), rows(self.root / "out.db")), ([1], [2]))
 
 
 class AuthorsCheck(Case):
@@ -159,6 +216,23 @@ class AuthorsCheck(Case):
         self.daemon.write("meter", "50")
         self.await_conditions("out")
         self.assertEqual(self.daemon.status("out")["plugin_metrics"], {"quota_left": 50})
+
+    def test_a_failing_check_takes_a_rotated_secret_only_after_the_snapshot(self) -> None:
+        self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + '[reload]\ninterval = "100ms"\n')
+        self.daemon.write("snapshot.py", SNAPSHOT)
+        self.daemon.write("phase", "snapshot")
+        self.daemon.write("token", "first-token-111")
+        config = f'phase = "../phase"\ntoken = "${{file:{self.root}/token}}"'
+        self.start("in", connector("in", "snapshot_source", "s/t", config=config).replace("snapshot_source", str(self.root / "snapshot.py")))
+        self.daemon.cli("connector", "pause", "in")  # a running connector is checked only every five minutes
+        self.await_conditions("in", "pipeline.check_failed")
+        self.daemon.write("token", "second-token-222")
+        self.assertFalse(happens_within(lambda: "connector in changed" in self.daemon.log(), 2))
+        self.daemon.write("phase", "streaming")
+        self.daemon.cli("connector", "resume", "in")
+        wait_for(lambda: self.daemon.status("in")["tables"][0]["state"] == "streaming", "the end of the snapshot")
+        self.daemon.cli("connector", "pause", "in")
+        self.daemon.wait_for_log("connector in changed")
 
 
 if __name__ == "__main__":

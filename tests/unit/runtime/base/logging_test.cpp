@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "runtime/base/log_access.hpp"
 #include "runtime/base/repeat_filter.hpp"
 
 namespace sluice::logging {
@@ -52,6 +53,18 @@ TEST(Logging, NeverShowsASecret) {
   const std::string text = logged(Level::kInfo, Format::kText, [] { Logger().warn("login with hunter2 failed"); });
   EXPECT_THAT(text, HasSubstr("login with *** failed"));
   EXPECT_THAT(text, Not(HasSubstr("hunter2")));
+}
+
+TEST(Logging, ForgetsOnlyOldRotatedSecrets) {
+  const auto token = [](int number) { return fmt::format("{}-rotated-token", 1000 + number); };
+  add_secrets({"the-api-key"});
+  add_connector_secrets({"never-rotated"});
+  for (int number = 0; number < 300; ++number) {
+    add_connector_secrets({token(number)});
+    retain_connector_secrets({"never-rotated", token(number)});
+  }
+  EXPECT_EQ(mask_known_secrets(fmt::format("the-api-key never-rotated {} {} {}", token(299), token(100), token(0))),
+            "*** *** *** *** " + token(0));
 }
 
 TEST(RepeatFilter, HoldsBackWithinTheWindowAndTellsTheCountAfterIt) {
