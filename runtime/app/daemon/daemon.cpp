@@ -41,6 +41,7 @@
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/job_set_backend.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
+#include "runtime/app/daemon/peer_space.hpp"
 #include "runtime/app/daemon/published_files.hpp"
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/retirement/retirement_routes.hpp"
@@ -92,17 +93,6 @@ http::StartProgress seen(const node::RecoveryProgress& progress) {
           .partitions_opened = progress.partitions_opened,
           .bytes = bytes,
           .bytes_checked = std::min<std::uint64_t>(progress.bytes_judged, bytes)};
-}
-
-std::vector<std::uint64_t> free_bytes_of_peers(const node::Cluster* cluster) {
-  std::vector<std::uint64_t> free_bytes;
-  if (cluster == nullptr) return free_bytes;
-  const node::ClusterStatus status = cluster->status();
-  for (std::size_t i = 0; i < status.members.size(); ++i) {
-    const node::MemberStatus& member = status.members[i];
-    if (i != status.self && member.reachable && member.readings.free_bytes) free_bytes.push_back(*member.readings.free_bytes);
-  }
-  return free_bytes;
 }
 
 // Everything that runs, in the order of its making; it goes in the opposite order.
@@ -199,6 +189,7 @@ class Daemon {
     services_.request_stop();
     if (mismatches_) mismatches_->request_stop();
     if (disk_budget_) disk_budget_->request_stop();
+    if (removed_jobs_) removed_jobs_->request_stop();
     if (drain_watch_) drain_watch_->stop();
     if (options_.observer != nullptr) options_.observer->before_stop();
     if (placer_) placer_->request_stop();
@@ -285,6 +276,7 @@ class Daemon {
     disk_budget_ = std::make_unique<pipeline::DiskBudget>(
         pipeline::DiskBudget::Options{.store = *store_,
                                       .data_dir = config_.data_dir,
+                                      .running_key = [this](const auto& connector) { return upgrades_->running_key(connector); },
                                       .peer_sinks = [this] { return placer_->peer_sinks(); },
                                       .peer_free_bytes = [&node] { return free_bytes_of_peers(node.cluster()); },
                                       .read_groups = [this] { return group_needs_.read(); }});
@@ -433,10 +425,14 @@ class Daemon {
   // Connectors come from files, the API and the provider.
   void make_connector_inputs() {
     upgrades_.emplace(config_, plugins_, *store_, *supervisor_);
-    removed_jobs_.emplace(RemovedJobs::Options{
-        .daemon = config_, .store = *store_, .plugins = plugins_, .job_set = job_set_, .has_peers = placer_->has_peers(), .loaded = [this] {
-          return reloader_->loaded();
-        }});
+    removed_jobs_.emplace(RemovedJobs::Options{.daemon = config_,
+                                               .store = *store_,
+                                               .plugins = plugins_,
+                                               .job_set = job_set_,
+                                               .has_peers = placer_->has_peers(),
+                                               .loaded = [this] { return reloader_->loaded(); },
+                                               .supervisor = *supervisor_,
+                                               .read_groups = [this] { return group_needs_.read(); }});
     const auto open_logs = [this](config::ConnectorSet& set) {
       if (job_set_ != nullptr) job_set_->open_jobs(set);
     };

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -72,12 +73,13 @@ void DiskBudget::watch(const DesiredState& desired) {
   Connectors connectors;
   for (const DesiredConnector& connector : desired.connectors) {
     const config::ConnectorConfig& config = connector.config;
+    const std::string key = options_.running_key(config);
     if (config.type == config::ConnectorType::kSink) {
-      connectors.sinks.push_back(to_known_sink(config));
+      connectors.sinks.emplace_back(to_known_sink(config)).key = key;
       continue;
     }
     const bool is_job = !config.loaded.job.empty();
-    const std::string name = is_job ? fmt::format("job '{}'", config.loaded.job) : fmt::format("source '{}'", config.key);
+    const std::string name = is_job ? fmt::format("job '{}'", config.loaded.job) : fmt::format("source '{}'", key);
     auto user = std::ranges::find(connectors.users, name, &DiskUser::name);
     if (user == connectors.users.end()) {
       const std::filesystem::path own_dir = config.loaded.job_data_dir;
@@ -85,7 +87,7 @@ void DiskBudget::watch(const DesiredState& desired) {
     }
     // A whole configuration is large, and has secrets.
     config::ConnectorConfig& source = user->sources.emplace_back();
-    source.key = config.key;
+    source.key = key;
     source.streams = config.streams;
   }
   const std::lock_guard lock(mutex_);
@@ -172,28 +174,45 @@ Result<void> DiskBudget::relieve(VolumeSpace space, const std::vector<const Disk
   SLUICE_TRY(auto topics, options_.store.topics.list_topics());
   Holdings log(options_.store, std::move(topics), std::move(sinks), options_.read_groups);
   std::vector<std::pair<const DiskUser*, Holding>> holdings;
-  std::uint64_t held_by_all = 0;
-  std::uint64_t freed = 0;
   for (const DiskUser* user : users) {
     SLUICE_TRY(Holding holding, log.free_and_measure(*user));
-    held_by_all += holding.bytes;
-    freed += holding.freed_bytes;
+    // The files are removed after a checkpoint, which can take until the next check.
+    space.free += holding.freed_bytes;
+    const std::string message = "disk space is short: jobs delete their delivered records before retention would";
+    if (holding.freed_bytes > 0 && is_news(message)) logging::Logger().info("{}", message);
     holdings.emplace_back(user, std::move(holding));
   }
-  const Clock::Monotonic now = system_clock().monotonic();
-  if (freed > 0 && (!logged_freeing_at_ || now - *logged_freeing_at_ >= kFreeingLogInterval)) {
-    logged_freeing_at_ = now;
-    logging::Logger().info("disk space is short: jobs delete their delivered records before retention would");
+  std::ranges::sort(holdings, std::greater(), [](const auto& entry) { return entry.second.bytes; });
+  std::vector<std::uint64_t> held;
+  held.reserve(holdings.size());
+  for (const auto& entry : holdings) held.push_back(entry.second.bytes);
+  for (std::size_t i = 0; i < holdings.size(); ++i) {
+    auto& [user, holding] = holdings[i];
+    // At the lower limit of a waiting job, so that a job whose sinks keep up is not paused first.
+    if (holding.histories.empty() || !exceeds_budget(space, holding.bytes, held, /*is_waiting=*/true)) continue;
+    const std::uint64_t freed = std::min(holding.bytes, log.shorten(holding, space.missing_bytes()));
+    held[i] = holding.bytes -= freed;
+    space.free += freed;
+    const std::string message = fmt::format(
+        "disk space is short: {} deletes its oldest delivered records before its retention would; add space or lower its retention",
+        user->name);
+    if (is_news(message)) logging::Logger().warn("{}", message);
   }
-  // The files are removed after a checkpoint, which can take until the next check.
-  space.free += freed;
   for (const auto& [user, holding] : holdings) {
     const auto before = reason_to_wait(user->sources.front().key);
-    if (!exceeds_budget(space, holding.bytes, held_by_all, before.has_value())) continue;
+    if (!exceeds_budget(space, holding.bytes, held, before.has_value())) continue;
     const plugin::Condition condition = budget_condition(*user, holding, space, before ? before->since : system_clock().wall());
     for (const config::ConnectorConfig& source : user->sources) waits.emplace(source.key, condition);
   }
   return {};
+}
+
+bool DiskBudget::is_news(const std::string& message) {
+  if (const Clock::Monotonic now = system_clock().monotonic(); logged_.empty() || now - logged_since_ >= kFreeingLogInterval) {
+    logged_.clear();
+    logged_since_ = now;
+  }
+  return logged_.insert(message).second;
 }
 
 }  // namespace sluice::pipeline

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <thread>
 #include <vector>
@@ -26,6 +27,8 @@ class DiskBudget {
   struct Options {
     const store::Store& store;
     std::filesystem::path data_dir;
+    // The key under which a connector runs on this node. watch() calls it.
+    std::function<std::string(const config::ConnectorConfig&)> running_key{};
     // The budget's thread calls these three, which may be empty.
     std::function<std::vector<KnownSink>()> peer_sinks{};
     std::function<std::vector<std::uint64_t>()> peer_free_bytes{};  // of the cluster's other reachable members
@@ -39,6 +42,8 @@ class DiskBudget {
   void count(std::uint64_t bytes);
   // Why the source must wait, or nothing. Does not block.
   [[nodiscard]] std::optional<plugin::Condition> reason_to_wait(const std::string& source) const;
+  // What the Kafka consumer groups have committed, which limits every automatic deletion. Blocks.
+  [[nodiscard]] Result<GroupNeeds> group_needs() const { return options_.read_groups ? options_.read_groups() : GroupNeeds(); }
 
   // Does not block.
   void request_stop();
@@ -61,11 +66,14 @@ class DiskBudget {
   [[nodiscard]] NextCheck check(const Connectors& connectors);
   [[nodiscard]] Result<void> relieve(VolumeSpace space, const std::vector<const DiskUser*>& users, std::vector<KnownSink> sinks,
                                      Waits& waits);
+  // Whether the message has not been logged within the current hour.
+  [[nodiscard]] bool is_news(const std::string& message);
 
   const Options options_;
   std::atomic<std::int64_t> bytes_until_check_{0};
   std::atomic<bool> has_waits_{false};
-  std::optional<Clock::Monotonic> logged_freeing_at_;  // the thread's
+  std::set<std::string> logged_;  // this and the next are the thread's
+  Clock::Monotonic logged_since_{};
 
   mutable std::mutex mutex_;  // guards the rest
   std::condition_variable_any changed_;

@@ -39,11 +39,14 @@ Result<Holding> Holdings::free_and_measure(const DiskUser& user) {
     }
   };
   for (const client::TopicInfo& topic : topics_) {
-    SLUICE_TRY(const bool is_own, writes(user, topic));
-    if (!is_own) continue;
+    SLUICE_TRY(const config::ConnectorConfig* const source, writer_of(user, topic));
+    if (source == nullptr) continue;
     add_sinks_of(topic.name);
     const std::uint64_t bytes = stored_bytes_of(topic);
-    const std::uint64_t freed = may_free_early(topic, user.is_job) ? free_delivered(topic) : 0;
+    const History history = history_of(topic, source->streams, user.is_job);
+    const auto has_delivered = [&](const client::PartitionInfo& partition) { return delivered_end(topic.name, partition).has_value(); };
+    if (history == History::kLimited && std::ranges::any_of(topic.partitions, has_delivered)) holding.histories.push_back(&topic);
+    const std::uint64_t freed = history == History::kDisposable ? free_delivered(topic, 1) : 0;
     holding.freed_bytes += freed;
     add(topic, bytes - std::min(bytes, freed), {});
   }
@@ -54,33 +57,54 @@ Result<Holding> Holdings::free_and_measure(const DiskUser& user) {
   return holding;
 }
 
-Result<bool> Holdings::writes(const DiskUser& user, const client::TopicInfo& topic) const {
+std::uint64_t Holdings::shorten(const Holding& holding, std::uint64_t bytes) {
+  std::uint64_t stored = 0;
+  for (const client::TopicInfo* topic : holding.histories) stored += stored_bytes_of(*topic);
+  std::uint64_t freed = 0;
+  for (const client::TopicInfo* topic : holding.histories) {
+    if (freed < bytes) freed += free_delivered(*topic, std::min(1.0, static_cast<double>(bytes) / static_cast<double>(stored)));
+  }
+  return freed;
+}
+
+Result<const config::ConnectorConfig*> Holdings::writer_of(const DiskUser& user, const client::TopicInfo& topic) const {
   // A job's stream is its own. A small routed topic still leads to the dead letters of its sinks.
   const bool is_small = stored_bytes_of(topic) < kCountedTopicBytesMin;
   for (const config::ConnectorConfig& source : user.sources) {
     const auto shares_stream = [&](const config::StreamConfig& stream) { return stream.name.stream == topic.name.stream; };
-    if (is_small && user.is_job && std::ranges::any_of(source.streams, shares_stream)) return true;
+    if (is_small && user.is_job && std::ranges::any_of(source.streams, shares_stream)) return &source;
     SLUICE_TRY(const bool is_written, is_source_topic(store_, source, topic));
-    if (is_written) return true;
+    if (is_written) return &source;
   }
-  return false;
+  return nullptr;
 }
 
-std::uint64_t Holdings::free_delivered(const client::TopicInfo& topic) {
-  std::uint64_t freed = 0;
+std::optional<Offset> Holdings::delivered_end(const client::TopicName& topic, const client::PartitionInfo& partition) {
+  if (partition.refused || partition.size_bytes < kCountedTopicBytesMin) return std::nullopt;
+  const auto slowest = slowest_sink(topic, partition);
+  if (!slowest || slowest->committed_next <= partition.first_offset) return std::nullopt;
+  if (!groups_) groups_ = read_groups_ ? read_groups_() : GroupNeeds();
+  if (!*groups_) return std::nullopt;
+  const GroupNeeds& groups = **groups_;
+  const auto group = groups.find({client::to_string(topic), partition.index.value()});
+  const Offset end = group == groups.end() ? slowest->committed_next : std::min(slowest->committed_next, group->second);
+  return end > partition.first_offset ? std::optional(end) : std::nullopt;
+}
+
+std::uint64_t Holdings::free_delivered(const client::TopicInfo& topic, double share) {
+  std::uint64_t total = 0;
   for (const client::PartitionInfo& partition : topic.partitions) {
-    if (partition.refused || partition.size_bytes < kCountedTopicBytesMin) continue;
-    const auto slowest = slowest_sink(topic.name, partition);
-    if (!slowest || slowest->committed_next <= partition.first_offset) continue;
-    if (!groups_) groups_ = read_groups_ ? read_groups_() : GroupNeeds();
-    if (!*groups_) break;
-    const GroupNeeds& groups = **groups_;
-    const auto group = groups.find({client::to_string(topic.name), partition.index.value()});
-    const Offset limit = group == groups.end() ? slowest->committed_next : std::min(slowest->committed_next, group->second);
-    // After a failure the records still count as held, and the next look tries again.
-    freed += store_.topics.free_delivered(partition.ref, limit).value_or(0);
+    const auto end = delivered_end(topic.name, partition);
+    if (!end) continue;
+    const std::uint64_t delivered = *end - partition.first_offset;
+    for (auto records = static_cast<std::uint64_t>(share * static_cast<double>(delivered)) + 1;; records *= 2) {
+      // After a failure the records still count as held, and the next look tries again.
+      const auto freed = store_.topics.free_delivered(partition.ref, partition.first_offset + std::min(records, delivered));
+      total += freed.value_or(0);
+      if (!freed || *freed > 0 || records >= delivered) break;
+    }
   }
-  return freed;
+  return total;
 }
 
 std::optional<client::PartitionInfo::Consumer> Holdings::slowest_sink(const client::TopicName& topic,

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "runtime/changes/records.hpp"
+#include "runtime/pipeline/disk/disk_budget.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -14,6 +15,7 @@ namespace {
 constexpr std::chrono::seconds kDroppedTopicsInterval{2};
 // A source that lists no table for this long is not a change source.
 constexpr std::chrono::minutes kTableListWait{1};
+constexpr std::chrono::seconds kGroupListingInterval{10};
 // A job's default. With a longer age, the operator wants to keep delivered records.
 constexpr std::chrono::hours kDisposableAgeMax{24};
 
@@ -63,11 +65,17 @@ Result<bool> DroppedTopics::ends_with_gone_marker(const client::TopicInfo& topic
 bool DroppedTopics::may_delete(const client::TopicInfo& topic, const std::vector<KnownSink>& sinks) const {
   // The log does not know what Kafka clients have read, so for them the records stay as long as retention keeps them.
   const auto age = topic.options.retention.age;
-  const bool keeps_delivered = context_.serves_kafka || !age || *age > kDisposableAgeMax;
+  const bool keeps_delivered = context_.serves_kafka || !age || *age > kDisposableAgeMax ||
+                               history_of(topic, context_.config->streams, /*is_of_job=*/true) != History::kDisposable;
   return std::ranges::all_of(topic.partitions, [&](const client::PartitionInfo& partition) {
     if (partition.refused) return false;
     if (keeps_delivered && partition.first_offset < partition.next_offset) return false;
-    const auto is_done = [&](const auto& reader) { return has_delivered_all(partition, reader.group); };
+    // A position goes with the topic. Only a pattern is sure to read the next topic of this name from its start; a sink that is removed,
+    // rejected or unreachable may return with start_from = "latest".
+    const auto is_done = [&](const auto& reader) {
+      const auto sink = std::ranges::find(sinks, reader.group, &KnownSink::key);
+      return sink != sinks.end() && sink->reads(topic.name) && has_delivered_all(partition, reader.group);
+    };
     const auto needs_topic = [&](const KnownSink& sink) {
       // A sink that names the topic would create it again.
       if (std::ranges::count(sink.streams, topic.name) > 0) return true;
@@ -76,6 +84,23 @@ bool DroppedTopics::may_delete(const client::TopicInfo& topic, const std::vector
     return !partition.consumers.empty() && std::ranges::all_of(partition.consumers, is_done) &&
            std::ranges::all_of(partition.holds, is_done) && std::ranges::none_of(sinks, needs_topic);
   });
+}
+
+// A group would lose its offsets too, and by default a consumer without one starts at the end.
+bool DroppedTopics::has_consumer_group(const client::TopicName& topic, Instant now) {
+  if (!context_.serves_kafka) return false;
+  const std::string name = client::to_string(topic);
+  // A deletion needs a listing of this check. An older one can only postpone it.
+  if (now == groups_read_at_ && knows_groups_) return topics_of_groups_.contains(name);
+  if (now < groups_read_at_ + kGroupListingInterval && (!knows_groups_ || topics_of_groups_.contains(name))) return true;
+  if (context_.disk_budget == nullptr) return true;
+  const auto needs = context_.disk_budget->group_needs();
+  groups_read_at_ = now;
+  knows_groups_ = needs.has_value();
+  if (!needs) return true;
+  topics_of_groups_.clear();
+  for (const auto& [partition, offset] : *needs) topics_of_groups_.insert(partition.first);
+  return topics_of_groups_.contains(name);
 }
 
 std::vector<client::TopicInfo> DroppedTopics::remove_delivered(const plugin::Instance& source, Instant now) {
@@ -97,7 +122,7 @@ std::vector<client::TopicInfo> DroppedTopics::remove_delivered(const plugin::Ins
       if (!has_ended || !*has_ended) return has_ended.has_value();
       end = next;
     }
-    if (!may_delete(*topic, sinks) || !context_.store->topics.delete_topic(name)) return false;
+    if (!may_delete(*topic, sinks) || has_consumer_group(name, now) || !context_.store->topics.delete_topic(name)) return false;
     deleted.push_back(*std::move(topic));
     return true;
   };

@@ -3,6 +3,8 @@
 
 #include <map>
 #include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
 #include "runtime/pipeline/worker.hpp"
@@ -29,11 +31,16 @@ class DroppedTopics {
   void search(const std::vector<plugin::TableStatus>& tables);
   [[nodiscard]] Result<bool> ends_with_gone_marker(const client::TopicInfo& topic) const;
   [[nodiscard]] bool may_delete(const client::TopicInfo& topic, const std::vector<KnownSink>& sinks) const;
+  // Also true if the groups cannot be read now.
+  [[nodiscard]] bool has_consumer_group(const client::TopicName& topic, Instant now);
 
   const WorkerContext& context_;
   std::map<client::TopicName, std::optional<Offset>> candidates_;  // with the offset after the marker, once that has been read
   Instant next_check_;
   Instant search_ends_at_;
+  std::set<std::string> topics_of_groups_;
+  Instant groups_read_at_{0};
+  bool knows_groups_ = false;
   bool has_searched_ = false;
 };
 

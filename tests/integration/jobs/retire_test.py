@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a removed job or a dropped table leaves is shown and can be removed, and nothing else goes with it."""
 import os
+import signal
+import socket
+import subprocess
 import unittest
 
 from tests.integration.jobs.job_set_test import Directory, job
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector, job_section
 from tests.support.daemon import Daemon
+from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 from tests.support.metrics import parse_metrics
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import happens_within, wait_for
@@ -34,7 +38,7 @@ class RetireTest(unittest.TestCase):
 
 class Files(RetireTest):
     def setUp(self):
-        self.daemon = self.enterContext(Daemon(BUILD, {"other": lines_job("other")}))
+        self.daemon = self.enterContext(Daemon(BUILD, {"other": lines_job("other")}, LISTENER))
         self.daemon.write("other.log", "x\n")
         self.daemon.start()
         wait_for(lambda: self.daemon.delivered("other_sink") == 1, "the other job")
@@ -95,6 +99,37 @@ class Files(RetireTest):
         self.assertRegex(self.daemon.cli("retire", "nginx", "--yes"), r"Kept:\n  topic nginx/nginx .*: audit uses its stream")
         wait_for(lambda: self.daemon.delivered("audit") == 2, "the other reader")
 
+    def test_a_rejected_connector_may_read_the_topic(self):
+        self.daemon.deploy("audit", connector("audit", "null_sink", "nginx/nginx", "unknown_key = 1"))
+        (self.daemon.root / "connectors.d/nginx.toml").unlink()
+        self.daemon.cli("reload", code=5)
+        self.assertIn("audit is rejected", self.daemon.cli("retire", "nginx", "--yes", code=1))
+        self.assertIn("nginx/nginx", self.topics())
+        self.remove("audit")
+        self.assertNotIn("Kept", self.daemon.cli("retire", "nginx", "--yes"))
+
+    def test_a_topic_that_a_consumer_group_has_not_read_stays(self):
+        self.remove("nginx")
+        self.daemon.cli("group", "reset", "reader", "--topic", "nginx/nginx", "--offset", "2", "--yes")
+        self.assertNotIn("Kept", self.daemon.cli("retire", "nginx"))
+        self.daemon.cli("group", "reset", "reader", "--topic", "nginx/nginx", "--offset", "1", "--yes")
+        self.assertRegex(self.daemon.cli("retire", "nginx", "--yes"), r"Kept:\n  topic nginx/nginx .*consumer group")
+        self.assertIn("nginx/nginx", self.topics())
+
+    def test_the_topics_of_clients_stay(self):
+        self.remove("nginx")
+        self.daemon.cli("topic", "create", "nginx/mine")
+        for topic in "nginx.nginx", "nginx.theirs":
+            kcat(bootstrap(self.daemon), "-P", "-t", topic, stdin=b"from a client\n")
+        self.daemon.cli("retire", "nginx", "--yes")
+        self.assertEqual({topic for topic in self.topics() if "nginx" in topic}, {"nginx/nginx", "nginx/mine", "nginx/theirs"})
+
+    def test_the_topic_of_a_purged_job_goes(self):
+        self.remove("nginx")
+        for key in "nginx_source", "nginx_sink":
+            self.daemon.cli("connector", "purge", key, "--yes")
+        self.assertNotIn("Kept", self.daemon.cli("retire", "nginx", "--yes"))
+
     def test_a_rename_is_suspected_only_while_a_position_remains(self):
         self.remove("nginx")
         for key in "nginx_source", "nginx_sink":
@@ -135,6 +170,9 @@ class MirrorTest(RetireTest):
         self.server.sql("postgres", "CREATE DATABASE shop; CREATE DATABASE copy")
         self.server.sql("shop", "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)")
         self.daemon = self.enterContext(Daemon(BUILD))
+
+    def configure(self, settings):
+        self.daemon.write_config(settings, "", "run")
 
     def start(self, address=None, head=""):
         source = job_section("source", "postgres_cdc_source", connection=address or self.server.uri("shop"), whole_transactions=False)
@@ -189,8 +227,36 @@ class Slots(MirrorTest):
         self.remove("shop")
         wait_for(lambda: self.server.sql("shop", "SELECT active FROM pg_replication_slots") == "f", "an idle slot")
         self.server.sql("shop", "INSERT INTO orders VALUES (2); SELECT pg_replication_slot_advance('sluice_shop', pg_current_wal_lsn())")
-        self.assertIn("another client has read it", self.daemon.cli("retire", "shop", "--yes"))
-        self.assertEqual(self.server_objects(), ["sluice_shop"] * 2)
+        self.assertIn("another client has read it", self.daemon.cli("retire", "shop", "--yes", code=1))
+        self.assertEqual((self.server_objects(), self.removed()), (["sluice_shop"] * 2, ["shop"]))
+        self.daemon.cli("retire", "shop", "--yes", "--keep-server-objects")
+        self.assertEqual((self.server_objects(), self.removed()), (["sluice_shop"] * 2, []))
+
+    def test_a_backlog_of_changes_is_not_taken_for_that_of_a_client(self):
+        self.start()
+        self.pause("shop_sink")
+        self.server.sql("shop", "CREATE TABLE late (id int PRIMARY KEY); INSERT INTO orders VALUES (2); INSERT INTO late VALUES (1)")
+        wait_for(lambda: "shop/public.late" in self.topics(), "the backlog")
+        self.remove("shop")
+        self.assertIn("undelivered record(s) were deleted", self.daemon.cli("retire", "shop", "--yes"))
+        self.assertEqual(self.topics(), set())
+
+    def test_a_silent_server_does_not_delay_the_shutdown(self):
+        self.configure('shutdown_deadline = "5s"')
+        self.daemon.write("address", self.server.uri("shop"))
+        self.start(f"${{file:{self.daemon.root}/address}}")
+        self.daemon.stop()
+        (self.daemon.root / "connectors.d/shop.toml").unlink()
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        silent.settimeout(60)
+        self.daemon.write("address", f"postgresql://postgres@127.0.0.1:{silent.getsockname()[1]}/shop")
+        self.daemon.start()
+        with subprocess.Popen(self.daemon.command_line("retire", "shop", "--yes")) as command, silent.accept()[0]:
+            self.daemon.process.send_signal(signal.SIGHUP)  # this reload waits for the command
+            self.daemon.wait_for_log("SIGHUP")
+            self.assertEqual(self.daemon.stop(), 0)
+        self.assertNotEqual(command.returncode, 0)
+        self.assertIn("shop.json", os.listdir(self.daemon.data / "jobs"))
 
 
 class Tables(MirrorTest):
@@ -243,11 +309,49 @@ class Tables(MirrorTest):
         self.follows("orders")
         self.assertNotIn("no partition", self.daemon.log())
 
+    def assert_stays(self):
+        self.assertFalse(happens_within(lambda: self.TOPIC not in self.topics(), 6, interval=0.5))
+
+    def test_a_sink_that_starts_at_the_end_misses_nothing_of_a_returning_table(self):
+        self.start()
+        self.create(1)
+        audit = connector("audit", "file_sink", self.TOPIC, 'start_from = "latest"', 'path = "../audit.jsonl"')
+        self.daemon.deploy("audit", audit)
+        self.daemon.cli("reload")
+        wait_for(lambda: self.daemon.status("audit")["partitions"], "the sink's position")
+        self.drop()
+        wait_for(lambda: self.daemon.delivered("audit") > 0, "the marker")
+        self.remove("audit")
+        self.assert_stays()
+        self.create(424242)
+        self.daemon.deploy("audit", audit)
+        self.daemon.cli("reload")
+        wait_for(lambda: "424242" in self.daemon.read("audit.jsonl"), "the new table's row")
+
+    def test_a_consumer_group_keeps_its_offset(self):
+        self.configure(LISTENER)
+        self.start()
+        self.create(1)
+        self.daemon.cli("group", "reset", "reader", "--topic", self.TOPIC, "--offset", "0", "--yes")
+        self.drop()
+        self.assert_stays()
+        self.daemon.cli("topic", "retention", self.TOPIC, "--age", "1s")
+        wait_for(lambda: self.daemon.get(f"topics/{self.TOPIC}")["partitions"][0]["first_offset"] > 0, "retention")
+        self.assert_stays()
+        self.daemon.cli("group", "delete", "reader", "--yes")
+        wait_for(lambda: self.TOPIC not in self.topics(), "the topic to go", interval=0.5)
+
+    def test_a_compacted_topic_stays(self):
+        self.start(head='topic.cleanup = "compact"\n')
+        self.create(1)
+        self.drop()
+        self.assert_stays()
+
     def test_a_longer_retention_keeps_the_delivered_records(self):
         self.start(head='topic.retention.age = "30d"\n')
         self.create(1)
         self.drop()
-        self.assertFalse(happens_within(lambda: self.TOPIC not in self.topics(), 6, interval=0.5))
+        self.assert_stays()
         self.daemon.cli("topic", "retention", self.TOPIC, "--age", "1s")
         wait_for(lambda: self.TOPIC not in self.topics(), "the topic to go", interval=0.5)
 

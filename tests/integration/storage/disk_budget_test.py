@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs share a small volume: a stalled one is paused and named, and the others continue. Run it under `unshare --map-root-user --mount`."""
+"""Jobs share a small volume: a stalled one is paused and named, and the others continue. Run it as root under `unshare --mount`."""
 import base64
 import contextlib
 import json
@@ -8,14 +8,18 @@ import re
 import socket
 import sqlite3
 import subprocess
+import tempfile
 import threading
 import unittest
 from collections.abc import Callable, Iterator
+from pathlib import Path
 from typing import Any
 
 from tests.integration.jobs.stranded_test import post
 from tests.integration.storage.full_disk_test import free, mount_small_disk, occupy
 from tests.integration.storage.storage_fixture import MIB, metric
+from tests.servers.redis import adapter as redis
+from tests.support.catalogue import PASSWORD
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector, job_section
@@ -23,6 +27,7 @@ from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER
 from tests.support.metrics import parse_metrics
 from tests.support.ports import reserve_port
+from tests.support.postgres_server import Postgres
 from tests.support.quiet_server import QuietHandler, QuietServer
 
 VOLUME = 48 * MIB
@@ -32,6 +37,8 @@ CODE = "pipeline.disk_budget"
 REJECTED = "the file system of the data directory has"  # begins each refusal of records
 DISCARD = job_section("sink", "null_sink")
 STALLED = job_section("sink", "null_sink", enabled=False)
+# The log and its compaction go by the last sample of the free space, and an unlimited source writes the whole volume between two samples.
+PACED = "rate_limit.records_per_second = 200\n"
 
 
 def noise() -> str:
@@ -85,27 +92,30 @@ class SmallVolume(unittest.TestCase):
         self.assertEqual(re.findall(r"(\w+ '\w+') holds \d+ MiB", daemon.cli("status", code=1)), [name])
         series = [sample for sample in parse_metrics(daemon.request("GET", "/metrics")) if CODE in sample]
         self.assertEqual([re.findall(r'connector="(\w+)"', sample) for sample in series], [[key]])
-        # The other job writes more than the disk has left, which works only if its delivered records are freed.
-        for count in range(1, 16):
-            self.assertEqual(post(self.port, json.dumps({"text": "x" * (MIB - 100)})), 200)
-            eventually(lambda count=count: daemon.delivered("payments_sink") == count, "a delivery")  # type: ignore[misc]
-        self.assertNotRegex(daemon.log(), REJECTED)
-        self.assertNotIn("node.records_deleted", daemon.log())
+        self.assert_payments_continue()
         return str(condition["hint"])
+
+    def assert_payments_continue(self) -> None:
+        # They are more than the disk has left, which works only if their delivered records are freed.
+        for count in range(1, 16):
+            self.assertEqual(post(self.port, json.dumps({"text": "x" * (MIB - 100)})), 200, self.daemon.log_tail())
+            eventually(lambda count=count: self.daemon.delivered("payments_sink") == count, "a delivery")  # type: ignore[misc]
+        self.assertNotRegex(self.daemon.log(), REJECTED)
+        self.assertNotIn("node.records_deleted", self.daemon.log())
 
 
 class StalledSources(SmallVolume):
-    def stall(self, source: str, send: Callable[[], object] | None = None) -> None:
+    def stall(self, source: str, send: Callable[[], object] | None = None, topic: str = "big/big", records: int = LINES) -> None:
         """Fills the volume behind a sink that is off, then turns it on and expects every record."""
         self.start(source, STALLED)
         with self.sending(send):
-            self.assertIn("Sink 'big_sink' is behind", self.assert_is_paused())
-            self.assertEqual(partition(self.daemon)["first_offset"], 0)
-            self.assertLess(partition(self.daemon)["next_offset"], LINES)
+            self.assertIn(f"Sink 'big_sink' is behind in topic {topic}.", self.assert_is_paused())
+            self.assertEqual(partition(self.daemon, topic)["first_offset"], 0)
+            self.assertLess(partition(self.daemon, topic)["next_offset"], LINES)
             self.daemon.deploy("big", job(source, DISCARD))
             self.daemon.cli("reload")
-            eventually(lambda: self.daemon.delivered("big_sink") >= LINES, "every record", 180)
-        self.assertEqual(self.daemon.delivered("big_sink"), LINES)
+            eventually(lambda: self.daemon.delivered("big_sink") >= records, "every record", 180)
+        self.assertEqual(self.daemon.delivered("big_sink"), records)
         eventually(lambda: self.daemon.run("status")[0] == 0, "a healthy daemon")
 
     @contextlib.contextmanager
@@ -134,6 +144,30 @@ class StalledSources(SmallVolume):
             database.execute("CREATE TABLE big (id INTEGER PRIMARY KEY, text TEXT)")
             database.executemany("INSERT INTO big (text) VALUES (?)", ((noise(),) for _ in range(LINES)))
         self.stall(job_section("source", "sqlite_source", path="../big.db", table="big"))
+
+    def test_change_capture(self) -> None:
+        server = self.enterContext(Postgres())
+        server.sql("postgres", "CREATE TABLE big (id serial PRIMARY KEY, text text)")
+        self.create()
+        sent: list[str] = []
+
+        def send() -> bool:
+            if not sent and server.sql("postgres", "SELECT active FROM pg_replication_slots") == "t":
+                sent.append(server.psql("postgres", "".join(f"INSERT INTO big (text) VALUES ('{noise()}');\n" for _ in range(LINES))))
+            return bool(sent)
+
+        # The table's first record is a marker.
+        self.stall(job_section("source", "postgres_cdc_source", connection=server.uri("postgres")), send, "big/public.big", LINES + 1)
+
+    def test_a_broker(self) -> None:
+        server = redis.Server(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        server.prepare()
+        server.start()
+        self.addCleanup(server.stop)
+        server.cli("--pipe", stdin=redis.encode(("XADD", "big", "*", "text", noise()) for _ in range(LINES)))
+        self.create()
+        self.stall(job_section("source", "redis_source", address=f"127.0.0.1:{server.port}", password=PASSWORD, key="big"))
+        eventually(lambda: server.call("XPENDING", "big", "sluice_big")[0] == 0, "every acknowledgement")
 
     def test_a_polled_api(self) -> None:
         class Handler(QuietHandler):
@@ -180,7 +214,7 @@ class StalledSources(SmallVolume):
 class WhatCounts(SmallVolume):
     def test_a_healthy_job_delivers_more_than_the_volume(self) -> None:
         self.create()
-        self.start(generator(3 * LINES), DISCARD)
+        self.start(generator(3 * LINES) + PACED, DISCARD)
         eventually(lambda: self.daemon.delivered("big_sink") == 3 * LINES, "every record", 180)
         self.assertNotRegex(self.daemon.log(), REJECTED)
         self.assertNotIn("node.records_deleted", self.daemon.log())
@@ -202,13 +236,33 @@ class WhatCounts(SmallVolume):
         self.daemon.cli("dlq", "purge", "big_sink", "--yes")
         eventually(lambda: partition(self.daemon)["next_offset"] == LINES, "the rest of the file")
 
-    def test_a_topic_that_asks_for_history_keeps_its_delivered_records(self) -> None:
-        for top in 'topic.retention.bytes = "1GiB"', 'topic.cleanup = "compact"':
-            with self.subTest(top):
+    def test_a_compacted_topic_keeps_its_delivered_records(self) -> None:
+        self.create()
+        self.start(generator() + PACED, DISCARD, 'topic.cleanup = "compact"')
+        self.assert_is_paused()
+        self.assertEqual(partition(self.daemon)["first_offset"], 0)
+
+    def test_an_unlimited_topic_keeps_its_delivered_records(self) -> None:
+        self.create()
+        self.start(generator(1), DISCARD)
+        self.daemon.cli("topic", "retention", "big/big", "--bytes", "unlimited", "--age", "unlimited")
+        self.daemon.deploy("big", job(generator(), DISCARD))
+        self.daemon.cli("reload")
+        self.assert_is_paused()
+        eventually(lambda: "sluice topic retention big/big" in budget_condition(self.daemon)["hint"], "the hint")
+        self.assertEqual(partition(self.daemon)["first_offset"], 0)
+
+    def test_a_limit_beyond_the_volume_loses_the_oldest_delivered_records_with_a_warning(self) -> None:
+        for segment_bytes, kept_min in ("1MiB", LINES // 4), ("1GiB", 0):
+            with self.subTest(segment_bytes):
                 self.create()
-                self.start(generator(), DISCARD, top)
-                self.assert_is_paused()
-                self.assertEqual(partition(self.daemon)["first_offset"], 0)
+                top = f'topic.retention.bytes = "1GiB"\ntopic.segment_bytes = "{segment_bytes}"'
+                self.start(generator(2 * LINES) + PACED, DISCARD, top)
+                eventually(lambda: self.daemon.delivered("big_sink") == 2 * LINES, "every record", 180)
+                self.assertGreaterEqual(2 * LINES - partition(self.daemon)["first_offset"], kept_min)
+                self.assertEqual(self.daemon.log().count("job 'big' deletes its oldest delivered records"), 1)
+                self.assert_payments_continue()
+                eventually(lambda: self.daemon.run("status")[0] == 0, "a healthy daemon")
 
     def test_a_consumer_group_keeps_the_records_that_it_has_not_committed(self) -> None:
         self.create(LISTENER)
@@ -264,6 +318,18 @@ class Members(ClusterTest):
         for node in self.nodes:
             eventually(lambda node=node: free(node) > VOLUME // 2, f"free space on {node.name}")  # type: ignore[misc]
             self.assertNotIn("node.records_deleted", node.log())
+
+    def test_a_source_on_every_node_is_paused(self) -> None:
+        for node in self.nodes:
+            mount_small_disk(self, node, 2 * VOLUME)
+        self.cluster.form()
+        for node in self.nodes:
+            mount_plugin_copies(node)
+        top = 'node = "*"\nbatching.max_bytes = "1MiB"'
+        settings = f'rate = 30\npayload_min = "{LINE_BYTES}B"\npayload_max = "{LINE_BYTES}B"'
+        self.cluster.deploy("fill", connector("fill", "random_source", "s/t", top, settings))
+        self.nodes[0].cli("reload")
+        eventually(lambda: all(budget_condition(node, f"fill_{node.name}") for node in self.nodes), "the paused sources", 120)
 
     def test_one_short_member_does_not_pause_a_job(self) -> None:
         lines = 40 * MIB // LINE_BYTES

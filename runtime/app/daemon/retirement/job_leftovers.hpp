@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "runtime/config/jobs/history.hpp"
+#include "runtime/pipeline/disk/holdings.hpp"
 #include "runtime/store/store.hpp"
 
 namespace sluice::app {
@@ -23,9 +24,11 @@ struct LeftTopic {
 using ReasonToKeep = std::function<std::string(const client::TopicInfo& topic)>;
 
 [[nodiscard]] LeftTopic describe_left_topic(const client::TopicInfo& topic);
-// Those of `topics` that are in the job's stream, or hold the dead letters or the secret state of its connectors.
-[[nodiscard]] std::vector<LeftTopic> left_topics(const config::RecordedJob& job, const std::vector<client::TopicInfo>& topics,
-                                                 const ReasonToKeep& use);
+// Those of `topics` that are in the job's stream, or hold the dead letters or the secret state of its connectors. A topic is also kept if a
+// client has created it, has written undelivered records to it, or has not read it.
+[[nodiscard]] Result<std::vector<LeftTopic>> left_topics(const store::Store& store, const config::RecordedJob& job,
+                                                         const std::vector<client::TopicInfo>& topics, const pipeline::GroupNeeds& groups,
+                                                         const ReasonToKeep& use);
 // Whether one of those topics has a state of the job's sources or an offset of its sinks.
 [[nodiscard]] Result<bool> has_left_position(const store::Store& store, const config::RecordedJob& job,
                                              const std::vector<client::TopicInfo>& topics);

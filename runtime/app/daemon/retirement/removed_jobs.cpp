@@ -131,18 +131,20 @@ void RemovedJobs::note_purged_jobs() const {
   }
 }
 
-RemovedJob RemovedJobs::describe(config::RecordedJob record, const std::vector<client::TopicInfo>& topics) const {
+Result<RemovedJob> RemovedJobs::describe(config::RecordedJob record, const std::vector<client::TopicInfo>& topics,
+                                         const pipeline::GroupNeeds& groups) const {
   RemovedJob job{.record = std::move(record), .has_own_directory = options_.job_set != nullptr};
   if (job.has_own_directory) {
     job.size_bytes = allocated_bytes(job.record.data_dir);
     std::ranges::transform(topics, std::back_inserter(job.topics), describe_left_topic);
     return job;
   }
-  job.topics = left_topics(job.record, topics, [loaded = options_.loaded()](const client::TopicInfo& topic) {
+  const auto use = [loaded = options_.loaded()](const client::TopicInfo& topic) {
     std::string user;
     for (const auto& [key, entry] : loaded->entries) user = user.empty() ? user_of_topic(topic, entry.streams, key) : user;
     return user;
-  });
+  };
+  SLUICE_TRY(job.topics, left_topics(options_.store, job.record, topics, groups, use));
   for (const LeftTopic& topic : job.topics) job.size_bytes += topic.kept_because.empty() ? topic.size_bytes : 0;
   return job;
 }
@@ -150,12 +152,15 @@ RemovedJob RemovedJobs::describe(config::RecordedJob record, const std::vector<c
 Result<std::vector<RemovedJob>> RemovedJobs::list() const {
   std::vector<config::RecordedJob> records = find();
   std::vector<client::TopicInfo> topics;
+  pipeline::GroupNeeds groups;
   if (!records.empty() && options_.job_set == nullptr) {
+    groups = options_.read_groups().value_or(pipeline::GroupNeeds());  // a slot must be listed without them, too
     SLUICE_TRY(topics, options_.store.topics.list_topics());
   }
   std::vector<RemovedJob> jobs;
   for (config::RecordedJob& record : records) {
-    RemovedJob& job = jobs.emplace_back(describe(std::move(record), topics));
+    SLUICE_TRY(RemovedJob described, describe(std::move(record), topics, groups));
+    RemovedJob& job = jobs.emplace_back(std::move(described));
     for (const config::RecordedJob::End& end : job.record.ends) {
       if (end.holds_server_objects) job.server_objects.push_back({.connector = end.key, .name = end.server_names});
     }
@@ -185,8 +190,16 @@ Result<void> RemovedJobs::retire_at_servers(RemovedJob& job, const store::Store&
 }
 
 Result<RemovedJob> RemovedJobs::retire_from_shared_log(const config::RecordedJob& record, const RetireRequest& request) const {
+  const auto loaded = options_.loaded();
+  for (const auto& [key, entry] : loaded->entries) {
+    if (entry.rejected.empty()) continue;
+    return fail(
+        Errc::kInvalidArgument,
+        fmt::format("the definition of {} is rejected, and may use the job's topics; fix or remove it, and run `sluice reload`", key));
+  }
+  SLUICE_TRY(const auto groups, options_.read_groups());
   SLUICE_TRY(const auto topics, options_.store.topics.list_topics());
-  RemovedJob job = describe(record, topics);
+  SLUICE_TRY(RemovedJob job, describe(record, topics, groups));
   SLUICE_CHECK(retire_at_servers(job, options_.store, request));
   if (request.dry_run) return job;
   SLUICE_CHECK(remove_leftovers(options_.store, record, job.topics));
@@ -198,7 +211,7 @@ Result<RemovedJob> RemovedJobs::retire_directory(const config::RecordedJob& reco
   RemovedJob job;
   SLUICE_CHECK(options_.job_set->visit_closed_log(record.data_dir, [&](const store::Store& store) -> Result<void> {
     SLUICE_TRY(const auto topics, store.topics.list_topics());
-    job = describe(record, topics);
+    SLUICE_TRY(job, describe(record, topics, {}));
     const auto offline = std::ranges::find_if(job.topics, [](const LeftTopic& topic) { return !topic.kept_because.empty(); });
     if (offline == job.topics.end()) return retire_at_servers(job, store, request);
     return fail(Errc::kInvalidArgument, fmt::format("{}: {}; to give them up, delete {}", client::to_string(offline->name),
@@ -209,7 +222,13 @@ Result<RemovedJob> RemovedJobs::retire_directory(const config::RecordedJob& reco
   return job;
 }
 
-Result<RemovedJob> RemovedJobs::retire(const RetireRequest& request) {
+Result<RemovedJob> RemovedJobs::retire(RetireRequest request) {
+  std::stop_source cancel;
+  const std::stop_callback on_request_end(request.stop, [&] { cancel.request_stop(); });
+  const std::stop_callback on_shutdown(stop_.get_token(), [&] { cancel.request_stop(); });
+  request.stop = cancel.get_token();
+  // A reload during the shutdown neither stops a removed job nor closes its log.
+  if (stop_.stop_requested()) return fail(pipeline::Errc::kBusy, "the daemon is stopping; run the command again after its start");
   if (options_.has_peers) {
     return fail(Errc::kInvalidArgument,
                 "only a standalone daemon retires jobs; run `sluice connector purge` and `sluice topic delete` for the job's parts");
@@ -219,6 +238,10 @@ Result<RemovedJob> RemovedJobs::retire(const RetireRequest& request) {
   if (record == removed.end())
     return fail(Errc::kNotFound,
                 fmt::format("no removed job has the name `{}`; delete the job's file and run `sluice reload` first", request.job));
+  for (const config::RecordedJob::End& end : record->ends) {
+    if (const auto status = options_.supervisor.status(end.key); status || !status.error().is(pipeline::Errc::kConnectorNotFound))
+      return fail(pipeline::Errc::kBusy, fmt::format("{} has not stopped yet; run `sluice reload`, and try again", end.key));
+  }
   const std::lock_guard lock(mutex_);
   auto job = options_.job_set != nullptr ? retire_directory(*record, request) : retire_from_shared_log(*record, request);
   if (!job || request.dry_run) return job;

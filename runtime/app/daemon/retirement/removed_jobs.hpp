@@ -9,6 +9,7 @@
 #include "runtime/app/daemon/retirement/job_leftovers.hpp"
 #include "runtime/app/daemon/retirement/server_objects.hpp"
 #include "runtime/definitions/loaded.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::app {
 
@@ -39,6 +40,8 @@ class RemovedJobs {
     const JobSetBackend* job_set;  // null unless each job has its own log
     bool has_peers;                // another node may run a job whose file this one lacks, so no job counts as removed
     std::function<std::shared_ptr<const definitions::Loaded>()> loaded;
+    const pipeline::Supervisor& supervisor;
+    std::function<Result<pipeline::GroupNeeds>()> read_groups;
   };
 
   explicit RemovedJobs(Options options) : options_(std::move(options)), server_objects_(options_.daemon, options_.plugins) {}
@@ -51,18 +54,22 @@ class RemovedJobs {
   void note_purged_jobs() const;
 
   [[nodiscard]] Result<std::vector<RemovedJob>> list() const;
-  // Returns what is, or was, left. No reload may run meanwhile. A server that cannot be asked fails the call before the log is changed,
-  // except in a dry run.
-  [[nodiscard]] Result<RemovedJob> retire(const RetireRequest& request);
+  // Returns what is, or was, left. No reload may run meanwhile. A server that cannot be asked, or that keeps an object, fails the call
+  // before the log is changed, except in a dry run.
+  [[nodiscard]] Result<RemovedJob> retire(RetireRequest request);
+  // Cancels the requests to servers, for which a reload and thus the shutdown would wait. Does not block.
+  void request_stop() { stop_.request_stop(); }
 
  private:
   [[nodiscard]] std::vector<config::RecordedJob> find() const;
-  [[nodiscard]] RemovedJob describe(config::RecordedJob record, const std::vector<client::TopicInfo>& topics) const;
+  [[nodiscard]] Result<RemovedJob> describe(config::RecordedJob record, const std::vector<client::TopicInfo>& topics,
+                                            const pipeline::GroupNeeds& groups) const;
   [[nodiscard]] Result<void> retire_at_servers(RemovedJob& job, const store::Store& store, const RetireRequest& request) const;
   [[nodiscard]] Result<RemovedJob> retire_from_shared_log(const config::RecordedJob& record, const RetireRequest& request) const;
   [[nodiscard]] Result<RemovedJob> retire_directory(const config::RecordedJob& record, const RetireRequest& request) const;
 
   Options options_;
+  std::stop_source stop_;
   mutable std::mutex mutex_;  // guards server_objects_
   ServerObjects server_objects_;
 };

@@ -111,8 +111,13 @@ Result<std::vector<ServerObject>> ServerObjects::retire(const config::RecordedJo
   boost::system::error_code ignored;
   const boost::json::value response = boost::json::parse(*result, ignored);
   std::vector<ServerObject> objects;
-  for (const boost::json::value& object : array_field(response, "objects"))
-    objects.push_back({source.key, text_field(object, "name"), value_field(object, "kept").is_string() ? text_field(object, "kept") : ""});
+  for (const boost::json::value& object : array_field(response, "objects")) {
+    const ServerObject found{source.key, text_field(object, "name"),
+                             value_field(object, "kept").is_string() ? text_field(object, "kept") : ""};
+    // The job must stay listed while the object exists, and its state is the only proof that the object is the job's.
+    if (!found.kept_because.empty()) return fail(Errc::kInvalidArgument, fmt::format("{} stays: {}", found.name, found.kept_because));
+    objects.push_back(found);
+  }
   return objects;
 }
 

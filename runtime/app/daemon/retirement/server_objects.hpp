@@ -36,7 +36,8 @@ class ServerObjects {
   [[nodiscard]] std::optional<std::string> job_of(const std::string& key) const;
   void forget(const config::RecordedJob& job);
 
-  // Asks the source's server, and removes the objects unless `dry_run` is set. `store` has the source's state. Blocks.
+  // Asks the source's server, and removes the objects unless `dry_run` is set. `store` has the source's state. Fails if the
+  // source keeps an object. Blocks.
   [[nodiscard]] Result<std::vector<ServerObject>> retire(const config::RecordedJob& job, const config::RecordedJob::End& source,
                                                          const store::Store& store, bool dry_run, const std::stop_token& stop) const;
 

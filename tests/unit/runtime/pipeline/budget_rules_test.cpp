@@ -11,12 +11,12 @@ constexpr VolumeSpace volume_in_mib(std::uint64_t free, std::uint64_t total) {
 }
 
 bool job_waits(const VolumeSpace& space, std::uint64_t held_mib, bool is_waiting = false) {
-  return exceeds_budget(space, held_mib << 20U, held_mib << 20U, is_waiting);
+  return exceeds_budget(space, held_mib << 20U, {held_mib << 20U}, is_waiting);
 }
 
 client::TopicInfo topic_keeping(std::optional<std::uint64_t> mib, std::optional<int> days, const char* stream = "logs") {
   client::TopicInfo topic{.name = {stream, "t"}};
-  topic.options.retention = {.wait_for_consumers = true};
+  topic.options.retention = {.wait_for_consumers = true, .hard_bytes = 10ULL << 30U};
   if (mib) topic.options.retention.bytes = *mib << 20U;
   if (days) topic.options.retention.age = std::chrono::days(*days);
   return topic;
@@ -32,12 +32,24 @@ TEST(DiskBudget, ALargeVolumeIsShortOnlyNearItsLastGibibyte) {
 
 TEST(DiskBudget, OnlyAJobThatHoldsMoreThanIsLeftWaits) {
   const VolumeSpace space = volume_in_mib(20, 96);
-  EXPECT_TRUE(exceeds_budget(space, 66U << 20U, 76U << 20U, false));
-  EXPECT_FALSE(exceeds_budget(space, 10U << 20U, 76U << 20U, false));
+  EXPECT_TRUE(exceeds_budget(space, 66U << 20U, {66U << 20U, 10U << 20U}, false));
+  EXPECT_FALSE(exceeds_budget(space, 10U << 20U, {66U << 20U, 10U << 20U}, false));
 }
 
 TEST(DiskBudget, NoJobWaitsForTheFilesOfAnotherProgram) {
   EXPECT_FALSE(job_waits(volume_in_mib(10, 100'000), 200));
+}
+
+TEST(DiskBudget, SmallJobsWaitOnlyIfTheyHoldMuchTogether) {
+  const VolumeSpace space = volume_in_mib(100, 100'000);
+  std::vector<std::uint64_t> held{90'000ULL << 20U, 2U << 20U, 60U << 20U};
+  EXPECT_TRUE(exceeds_budget(space, held[0], held, false));
+  EXPECT_FALSE(exceeds_budget(space, held[1], held, false));
+  EXPECT_FALSE(exceeds_budget(space, held[2], held, false));
+  EXPECT_FALSE(exceeds_budget(space, held[2], held, true));
+  held.insert(held.end(), 4, held[2]);
+  EXPECT_TRUE(exceeds_budget(space, held[2], held, false));
+  EXPECT_FALSE(exceeds_budget(space, held[1], held, false));
 }
 
 TEST(DiskBudget, AWaitingJobResumesBelowTheLimit) {
@@ -54,17 +66,29 @@ TEST(DiskBudget, AClusterHasTheSpaceOfItsMajority) {
 }
 
 TEST(DiskBudget, OnlyTopicsWithoutAWishForHistoryAreFreedEarly) {
-  EXPECT_TRUE(may_free_early(topic_keeping(64, 1), true));
-  EXPECT_TRUE(may_free_early(topic_keeping(64, 1), false));
-  EXPECT_TRUE(may_free_early(topic_keeping({}, {}), true));
-  EXPECT_FALSE(may_free_early(topic_keeping({}, {}), false));
-  EXPECT_FALSE(may_free_early(topic_keeping(65, 1), true));
-  EXPECT_FALSE(may_free_early(topic_keeping({}, 7), true));
-  EXPECT_FALSE(may_free_early(topic_keeping(64, 1, "kafka"), true));
-  EXPECT_FALSE(may_free_early(topic_keeping(64, 1, "dlq"), true));
+  EXPECT_EQ(history_of(topic_keeping(64, 1), {}, true), History::kDisposable);
+  EXPECT_EQ(history_of(topic_keeping(64, 1), {}, false), History::kDisposable);
+  EXPECT_EQ(history_of(topic_keeping({}, 1), {}, true), History::kDisposable);
+  EXPECT_EQ(history_of(topic_keeping({}, {}), {}, true), History::kLimited);
+  EXPECT_EQ(history_of(topic_keeping({}, {}), {}, false), History::kLimited);
+  EXPECT_EQ(history_of(topic_keeping(65, 1), {}, true), History::kLimited);
+  EXPECT_EQ(history_of(topic_keeping({}, 7), {}, true), History::kLimited);
+  EXPECT_EQ(history_of(topic_keeping(64, 1, "kafka"), {}, true), History::kKept);
+  EXPECT_EQ(history_of(topic_keeping(64, 1, "dlq"), {}, true), History::kKept);
   client::TopicInfo compacted = topic_keeping(64, 1);
   compacted.options.cleanup = client::Cleanup::kCompactAndDelete;
-  EXPECT_FALSE(may_free_early(compacted, true));
+  EXPECT_EQ(history_of(compacted, {}, true), History::kKept);
+}
+
+TEST(DiskBudget, ATopicWhoseSizeLimitWasLiftedIsNeverFreed) {
+  const std::vector<config::StreamConfig> streams{{.name = {"logs", "first"}, .topic = topic_keeping(64, 1).options}};
+  EXPECT_EQ(history_of(topic_keeping(64, 1), streams, true), History::kDisposable);
+  EXPECT_EQ(history_of(topic_keeping(64, {}), streams, true), History::kLimited);
+  EXPECT_EQ(history_of(topic_keeping({}, 1), streams, true), History::kKept);
+  EXPECT_EQ(history_of(topic_keeping({}, {}), streams, true), History::kKept);
+  client::TopicInfo unlimited = topic_keeping({}, {});
+  unlimited.options.retention.hard_bytes.reset();
+  EXPECT_EQ(history_of(unlimited, {}, true), History::kKept);
 }
 
 }  // namespace
