@@ -179,6 +179,9 @@ std::span<const ErrorInfo> outcome_codes() {
        "The request was sent but no response arrived. Unless it is idempotent, its retry is counted as a possible duplicate."},
       {"http.not_sent", kRetry, "The connection failed. The message says whether DNS, TCP or TLS was the cause."},
       {"http.nothing", kGiveUp, "The connector waited for a request that it had not made. Report it to its author."},
+      {"http.probe_failed", kRetry,
+       "The server refused a sink's connectivity check, or did not respond, so `sluice doctor` fails. The sink sends records anyway, and "
+       "its first write clears the notice. If the endpoint of `http_sink` refuses only the check, set `probe = \"none\"`."},
       {"http.setup", kRetry, "libcurl could not be set up: the process is out of memory or file descriptors."},
       {"http.status", kRetry, "The back end returned an HTTP error status. The status determines whether the request is retried."},
       {"http.invalid_response", kRetry, "The response does not have the expected format or size. The message gives the cause."},

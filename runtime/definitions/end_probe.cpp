@@ -138,7 +138,8 @@ Result<json::object> test_connection(const EndProbe& probe) {
     return probe_skipped("The settings are valid, but trying the login could spend its refresh token.");
   if (std::ranges::count(report->conditions, "tap.discovery_pending", &plugin::Condition::code) > 0)
     return probe_skipped("The settings are valid, but the program's discovery takes longer than a test may.");
-  json::object response = report->failure ? probe_failed(*report->failure) : probe_response("ok");
+  const bool is_refused = std::ranges::count(report->conditions, "http.probe_failed", &plugin::Condition::code) > 0;
+  json::object response = report->failure ? probe_failed(*report->failure) : probe_response(is_refused ? "failed" : "ok");
   for (const plugin::Condition& condition : report->conditions) {
     response["messages"].as_array().emplace_back(
         probe_message(plugin::to_string(condition.severity), condition.code, condition.text, condition.hint));

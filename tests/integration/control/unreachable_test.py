@@ -26,8 +26,6 @@ CASES = {
     "not_found": (r"the server answered 404", r"check the path of the URL"),
     "self_signed": (r"could not be sent: .*self[- ]signed certificate", r"name the file of .* in ca_file"),
 }
-# A server that can be reached may refuse only the connectivity check.
-NOT_FAILED = {"silent_server": "warning", "unauthorized": "warning", "not_found": "ok"}
 
 
 class Server(QuietServer):
@@ -122,7 +120,7 @@ class Unreachable(unittest.TestCase):
             self.assertEqual(findings[f"connector {key}"]["result"], "ok", findings[f"connector {key}"])
         for key in CASES:
             row = findings[f"connector {key}"]
-            self.assertEqual(row["result"], NOT_FAILED.get(key, "failed"), row)
+            self.assertEqual(row["result"], "ok" if key == "not_found" else "failed", row)  # it may lack only a HEAD route
             self.assert_told(key, row["detail"], row["hint"], "doctor --json")
 
         self.daemon.start()

@@ -88,12 +88,14 @@ JsonValue BulkApi::parse(const HttpResult& response) {
   }
 }
 
-void BulkApi::probe() {
+int BulkApi::probe() {
   const HttpResult& response = cluster_.send("GET", "/");
   // Writing needs neither the monitor privilege, nor a proxy or access policy that admits this request.
+  if (response.status == 403 && response.body.find("cluster:monitor/main") != std::string::npos) return 0;
   const bool is_refused = response.status == 403 || response.status == 404 || response.status == 405;
-  if (is_refused && response.body.find("index_not_found_exception") == std::string::npos) return;
+  if (is_refused && response.body.find("index_not_found_exception") == std::string::npos) return response.status;
   if (!parse(response)["version"].exists()) throw_http_error(response, "give the server's base URL, without an index");
+  return 0;
 }
 
 void BulkApi::check_target(const std::string& index) {

@@ -21,7 +21,8 @@ class BulkApi {
  public:
   BulkApi(const Settings& settings, Cluster& cluster);
 
-  void probe();
+  // Returns the status of a refusal that may not apply to writes, or 0.
+  [[nodiscard]] int probe();
   // Throws ConnectorError if the pipeline is missing, or if `index` is closed, blocked or of the wrong kind. An empty name is not checked.
   // A request that the user may not make checks nothing.
   void check_target(const std::string& index);

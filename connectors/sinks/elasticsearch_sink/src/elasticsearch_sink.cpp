@@ -53,7 +53,13 @@ ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
 void ElasticsearchSink::open() {
   std::string index = index_template_.is_constant() ? index_template_.example() : "";
   lower_ascii(index);
-  api_.probe();
+  if (const int status = api_.probe(); status != 0) {
+    has_failed_probe_ = true;
+    context_.set_condition({.code = kProbeFailed,
+                            .severity = Severity::kInfo,
+                            .text = fmt::format("the server answered {} to GET /; records are sent anyway", status),
+                            .hint = "check `url` and the credentials"});
+  }
   api_.check_target(index);
   if (settings_.mode != Mode::kCdc) return;
   const mirror::MirrorOptions options = settings_.mirror_options({.record_error = "elasticsearch.rejected", .exclusive_targets = true});
@@ -98,6 +104,7 @@ void ElasticsearchSink::revoke(std::span<const Assignment> parts) {
 }
 
 void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
+  if (std::exchange(has_failed_probe_, false)) context_.clear_condition(kProbeFailed);
   if (mirror_) return mirror_->write(batch, result);
   rows_.begin_batch();
   chosen_.clear();

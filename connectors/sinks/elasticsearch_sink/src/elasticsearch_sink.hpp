@@ -47,6 +47,7 @@ class ElasticsearchSink : public Sink {
   static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
  private:
+  static constexpr const char* kProbeFailed = "http.probe_failed";
   static constexpr const char* kKeyHint = R"(Name the key in `id`, as in id = "{field.NAME}", or set id = "" to append the rows.)";
 
   void send_batch(const Batch& batch);
@@ -69,6 +70,7 @@ class ElasticsearchSink : public Sink {
   Context& context_;
   Cluster cluster_;
   BulkApi api_;
+  bool has_failed_probe_ = false;
   NameTemplate index_template_;
   NameTemplate id_template_;
   PayloadObject payload_;

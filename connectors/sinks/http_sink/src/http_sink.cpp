@@ -15,7 +15,6 @@
 namespace sluice::http_sink {
 namespace {
 
-constexpr const char* kProbeCondition = "http.probe";
 constexpr std::size_t kExcerptBytes = 300;
 constexpr Duration kProbeResponseTime = std::chrono::seconds(5);
 constexpr Duration kPacedWriteTime = std::chrono::seconds(2);
@@ -71,14 +70,15 @@ void HttpSink::probe() {
   const std::string text = fmt::format("{} {}: {}", name_of(config_.probe), shown_url_, outcome->text);
   if (answer.end == HttpEnd::kNotSent) throw ConnectorError(outcome->code, text, {.hint = outcome->hint});
   const int status = answer.end == HttpEnd::kAnswered ? answer.status : 0;
-  const bool is_fault = status == 0 || status == 401 || status == 407 || status == 500 || (status >= 502 && status <= 504);
-  // Healthy endpoints that have only a POST route respond with 403 or 404, as do wrong URLs.
-  const bool may_be_fault = outcome->scope == OutcomeScope::kConnector && status != 405 && url_.is_constant();
-  if (!is_fault && !may_be_fault) return;
-  probe_warned_ = true;
-  context_.set_condition({.code = kProbeCondition,
+  const bool concerns_url = !url_.is_constant() && (status / 100 == 3 || status == 403 || status == 404 || status == 410);
+  const bool is_down = status == 0 || (status >= 502 && status <= 504);
+  const bool is_refused = outcome->scope == OutcomeScope::kConnector && status != 405 && !concerns_url;
+  if (!is_down && !is_refused && status != 500) return;
+  // Healthy endpoints that have only a POST route respond with 403 or 404.
+  probe_code_ = status == 403 || status == 404 || status == 500 ? "http.probe" : "http.probe_failed";
+  context_.set_condition({.code = probe_code_,
                           .subject = {},
-                          .severity = is_fault ? Severity::kWarning : Severity::kInfo,
+                          .severity = status == 500 ? Severity::kWarning : Severity::kInfo,
                           .text = fmt::format("{}; records are sent anyway, with {}", text, name_of(config_.method)),
                           .hint = outcome->hint});
 }
@@ -110,7 +110,7 @@ void HttpSink::write(const Batch& batch, WriteResult& result) {
     request.is_free = true;
     if (answer.status != 401 || !retry_with_new_token(write, request)) settle(write, request.chunk, answer);
   }
-  if (std::exchange(probe_warned_, false)) context_.clear_condition(kProbeCondition, {});  // real requests now show the health
+  if (probe_code_ != nullptr) context_.clear_condition(std::exchange(probe_code_, nullptr));  // real requests now show the health
   write.fates.report(result);
   if (write.failure) throw OutcomeError(*std::move(write.failure));
 }

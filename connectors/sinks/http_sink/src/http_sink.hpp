@@ -91,7 +91,7 @@ class HttpSink final : public Sink {
   Ordering ordering_ = Ordering::kPartition;
   std::vector<Request> requests_;  // outlives the client, which reads the bodies
   std::unique_ptr<HttpClient> client_;
-  bool probe_warned_ = false;
+  const char* probe_code_ = nullptr;  // of the condition that the probe has set
   std::string shown_url_;
   ConflictRetries conflicts_{config_.conflict_retries};
   std::int64_t assigned_us_ = 0;  // wall clock

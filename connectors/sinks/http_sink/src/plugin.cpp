@@ -13,8 +13,8 @@ constexpr sluice::Code kHttpSinkCodes[] = {
      "after the failed one, unless you raise `max_in_flight`."},
     {"http.no_payload", sluice::CodeKind::kInvalidInput, "A record without payload cannot be sent in this mode."},
     {"http.probe", sluice::CodeKind::kRetry,
-     "The connectivity check got an error status or no response. The sink sends records anyway, and its first write clears the condition. "
-     "It is only a notice for a status such as 403 or 404, which an endpoint without a HEAD route returns too."},
+     "The connectivity check returned 403, 404 or 500, which may only mean that the endpoint has no HEAD route. The sink sends records "
+     "anyway, and its first write clears the condition."},
     {"http.unreadable_items", sluice::CodeKind::kRetry, "The per-item results in the response could not be parsed as configured."},
 };
 

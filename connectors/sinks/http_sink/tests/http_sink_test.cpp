@@ -359,13 +359,15 @@ TEST_F(HttpSinkProbe, SendsTheHeadersAndNoRecord) {
 TEST_F(HttpSinkProbe, NoStatusWithholdsTheFirstRecord) {
   int status = 0;
   serve([&](const HttpSeen& request) { return HttpReply{.status = request.method == "POST" ? 200 : status}; });
-  const std::set<int> faults{401, 500, 502, 503};
+  const std::set<int> faults{301, 401, 402, 410, 502, 503};
   for (const int each : {204, 301, 400, 401, 402, 403, 404, 405, 410, 500, 501, 502, 503}) {
     status = each;
     testing::SinkOf<HttpSink> sink;
     ASSERT_FALSE(sink->open("{\"url\": \"" + server_->url("/in") + "\"}")) << status;
     const auto is_warning = [](const auto& condition) { return condition.severity == Severity::kWarning; };
-    EXPECT_EQ(std::ranges::any_of(sink.host().conditions(), is_warning), faults.contains(status)) << status;
+    EXPECT_EQ(std::ranges::any_of(sink.host().conditions(), is_warning), status == 500) << status;
+    const auto is_failure = [](const auto& condition) { return condition.code == "http.probe_failed"; };
+    EXPECT_EQ(std::ranges::any_of(sink.host().conditions(), is_failure), faults.contains(status)) << status;
     sink->assign({testing::TestPartition{}});
     EXPECT_EQ(sink->write({}, Payloads{"a"}).durable_next, 1U) << status;
     EXPECT_TRUE(sink.host().conditions().empty()) << status;

@@ -15,6 +15,7 @@
 namespace sluice::influxdb_sink {
 namespace {
 
+constexpr const char* kProbeFailed = "http.probe_failed";
 // Flattening repeats names, so a small record could fill the memory.
 constexpr std::size_t kFlatBytesMax = std::size_t{32} << 20;
 
@@ -82,8 +83,16 @@ InfluxdbSink::InfluxdbSink(Config config, Context& context)
 void InfluxdbSink::open() {
   // Unlike /ping, an empty write checks the credentials and the database. Some servers then refuse it for being empty.
   const HttpResult& response = service_.send({.method = "POST", .url = write_url_});
-  if (response.status == 204 || response.status == 400 || response.status == 422) return;
-  throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
+  if (response.status == 204) return;
+  if (response.status != 400 && response.status != 422)
+    throw_http_error(response, response.status == 404 ? "check url, and that the database or bucket exists" : "");
+  if (response.body.find("requires points") != std::string::npos || response.body.find("empty") != std::string::npos) return;
+  probe_refusal_ = response.body;
+  context_.set_condition(
+      {.code = kProbeFailed,
+       .severity = Severity::kInfo,
+       .text = "an empty write failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 300),
+       .hint = "check the scheme of `url`, and the database, bucket and organization"});
 }
 
 void InfluxdbSink::write(const Batch& batch, WriteResult& result) {
@@ -97,8 +106,9 @@ void InfluxdbSink::write(const Batch& batch, WriteResult& result) {
 
 void InfluxdbSink::post(std::string_view lines) {
   const HttpResult& response = post_bulk(service_, write_url_, "text/plain; charset=utf-8", lines, settings_.gzip);
+  if (response.status != 204 && (!is_point_error(response) || response.body == probe_refusal_)) throw_http_error(response);
+  if (std::exchange(probe_refusal_, std::nullopt)) context_.clear_condition(kProbeFailed);
   if (response.status == 204) return;
-  if (!is_point_error(response)) throw_http_error(response);
   throw RecordError("influxdb.rejected",
                     "the write failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 800),
                     {.http_status = response.status});

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -70,6 +71,7 @@ class InfluxdbSink : public Sink {
   PayloadObject payload_;
   std::set<std::string, std::less<>> integer_fields_;
   BulkBody body_;
+  std::optional<std::string> probe_refusal_;       // a write that gets this response too is not refused for its points
   std::string partition_;                          // of the batch being encoded, as an escaped tag value
   std::unordered_map<std::uint64_t, Text> texts_;  // of the batch, by the digest of their series, time and name
   bool has_merged_ = false;                        // since the sink was opened

@@ -29,6 +29,8 @@ constexpr std::string_view kPushPath = "/loki/api/v1/push";
 constexpr std::int64_t kSecondsMax = 9'000'000'000;  // in nanoseconds, it fits into 64 bits
 constexpr std::size_t kKnownStreamsMax = 10'000;
 constexpr std::uint64_t kUnlabelledLinesMax = 100;  // a few lines, such as a stack trace, may lack a field
+constexpr const char* kProbeFailed = "http.probe_failed";
+constexpr const char* kUrlHint = "check the scheme and path of `url`";
 constexpr const char* kOldEntryHint =
     "If the entry is too old, raise Loki's reject_old_samples_max_age. If it is too far behind, add a label to `labels` that starts a new "
     "stream. Then retry the dead letters.";
@@ -102,7 +104,11 @@ class LokiSink final : public ChunkedSink {
     try {
       post({});
     } catch (const OutcomeError& error) {
-      if (error.outcome().http_status != 400 && error.outcome().http_status != 422) throw;
+      if (error.outcome().http_status == 422) return;
+      if (error.outcome().http_status != 400) throw;
+      probe_refusal_ = error.outcome().text;
+      context().set_condition(
+          {.code = kProbeFailed, .severity = Severity::kInfo, .text = "an empty push failed: " + probe_refusal_, .hint = kUrlHint});
     }
   }
 
@@ -120,11 +126,14 @@ class LokiSink final : public ChunkedSink {
     try {
       post(streams);
     } catch (const OutcomeError& error) {
+      if (error.outcome().text == probe_refusal_)
+        throw ConnectorError(error.outcome().code, probe_refusal_, {.hint = kUrlHint, .http_status = 400});
       if (records.size() > 1 || error.outcome().http_status != 400) throw;
       limits_.note_rejected(measures);
       if (measures.age_ns <= kHalfWindowNs) throw;
       throw RecordError(error.outcome().code, error.outcome().text, {.hint = kOldEntryHint, .http_status = 400});
     }
+    if (!std::exchange(probe_refusal_, {}).empty()) context().clear_condition(kProbeFailed);
     if (records.size() == 1) limits_.note_accepted(measures);
     if (newest_ns_.size() > kKnownStreamsMax) newest_ns_.clear();
     for (const auto& [labels, stream] : streams) {
@@ -273,6 +282,7 @@ class LokiSink final : public ChunkedSink {
   std::map<std::string, NameTemplate> labels_;
   JsonDocument document_;
   KnownLimits limits_;
+  std::string probe_refusal_;                 // a push that gets this error too is not refused for its entries
   std::map<Labels, std::int64_t> newest_ns_;  // that Loki has accepted
   std::set<std::string> empty_labels_;        // the configured labels that have had no value
   std::uint64_t lines_ = 0;

@@ -32,8 +32,9 @@ constexpr std::chrono::milliseconds kSlowOpenDeadline{600'000};
 // They mostly wait.
 constexpr std::size_t kOpensAtOnceMax = 16;
 
-Verdict verdict_of_severity(std::string_view severity) {
-  if (severity == "error") return Verdict::kFailed;
+// A failed connectivity check is only a notice in the daemon, where the first write decides.
+Verdict verdict_of_condition(std::string_view code, std::string_view severity) {
+  if (severity == "error" || code == "http.probe_failed") return Verdict::kFailed;
   return severity == "warning" ? Verdict::kWarning : Verdict::kOk;
 }
 
@@ -59,8 +60,8 @@ Findings tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& 
     if (auto expiry = pipeline::expiry_condition(life, system_clock().wall())) report->conditions.push_back(*std::move(expiry));
   }
   for (const plugin::Condition& condition : report->conditions) {
-    out.push_back({name, verdict_of_severity(plugin::to_string(condition.severity)), fmt::format("{} [{}]", condition.text, condition.code),
-                   condition.hint});
+    out.push_back({name, verdict_of_condition(condition.code, plugin::to_string(condition.severity)),
+                   fmt::format("{} [{}]", condition.text, condition.code), condition.hint});
   }
   if (out.empty()) out.push_back({name, Verdict::kOk, "opened successfully"});
   return out;
@@ -79,7 +80,7 @@ void add_live_findings(Findings& out, const boost::json::value& why) {
   }
   out.push_back(std::move(finding));
   for (const boost::json::value& condition : array_field(why, "conditions")) {
-    out.push_back({name, verdict_of_severity(text_field(condition, "severity")),
+    out.push_back({name, verdict_of_condition(text_field(condition, "code"), text_field(condition, "severity")),
                    fmt::format("{} [{}]", text_field(condition, "text"), text_field(condition, "code")), text_field(condition, "hint")});
   }
 }
