@@ -211,6 +211,27 @@ class Exports(SqliteCase):
         self.assertEqual(self.query("SELECT * FROM t"), [(1,)])
 
 
+class Changes(SqliteCase):
+    def test_events_without_a_schema_create_and_extend_their_table(self):
+        self.write("events.txt", "")
+        self.write("job.toml", """edition = 4
+source = { plugin = "file_source", paths = ["events.txt"], format = "lines", event = false }
+transforms = [{ type = "set_key", field = "key" }]
+sink = { plugin = "sqlite_sink", path = "shop.db", mode = "cdc", table = "t" }
+""")
+        runs = [[("d", 9, None), ("c", 1, {"a": "x"}), ("c", 2, {"a": None}), ("u", 1, {"a": "y", "n": 1.5})],
+                [("c", 3, {"later": 7}), ("d", 2, None)]]
+        for run in runs:
+            with (self.root / "events.txt").open("a") as file:
+                for op, key, row in run:
+                    print(json.dumps({"key": {"id": key}, "op": op, "before": None if row else {"id": key}, "after": row and {"id": key} | row,
+                                      "source": {"connector": "postgresql", "schema": "public", "table": "t"}}), file=file)
+            done = subprocess.run([PROGRAM, "run", "job.toml", "--until-drained"], cwd=self.root, capture_output=True, text=True, timeout=60, check=False)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(self.query("SELECT id, a, n, later FROM t ORDER BY id"), [(1, "y", 1.5, None), (3, None, None, 7)])
+        self.assertEqual(self.query("SELECT name FROM pragma_table_info('t') WHERE pk"), [("id",)])
+
+
 class Databases(SqliteCase, CopyCase):
     def test_a_database_is_copied_and_replaced(self):
         self.sql("CREATE TABLE orders (id int PRIMARY KEY, price numeric(10,2), wait interval); CREATE SCHEMA crm; CREATE TABLE crm.notes (v text);"

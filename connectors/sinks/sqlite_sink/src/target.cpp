@@ -119,7 +119,43 @@ void Target::write_state(const std::string& key, const std::optional<std::string
   value ? run("REPLACE INTO sluice_state VALUES (?, ?)", {key, *value}) : run("DELETE FROM sluice_state WHERE key = ?", {key});
 }
 
+void Target::write(const mirror::Table& table, const mirror::RowOperation& operation) {
+  try {
+    SqliteTarget::write(table, operation);
+  } catch (const TransientError&) {
+    if (!table.columns.empty() || !adapt_to_fields(table.name, operation)) throw;
+    SqliteTarget::write(table, operation);
+  }
+}
+
+mirror::RowPage Target::read(const mirror::Table& table, const mirror::RowQuery& query) {
+  return undescribed_.contains(table.name) && !inspect(table.name) ? mirror::RowPage() : SqliteTarget::read(table, query);
+}
+
+bool Target::adapt_to_fields(const std::string& table, const mirror::RowOperation& operation) {
+  Definition stored = read_definition(*this, table);
+  const std::size_t known = stored.columns.size();
+  const bool is_untyped = stored.is_ours && std::ranges::all_of(stored.columns, &std::string::empty, &Column::declared);
+  if (known == 0 ? !undescribed_.contains(table) : !is_untyped) return false;
+  for (const std::span<const mirror::Field> fields : {operation.key, operation.values}) {
+    for (const mirror::Field& field : fields) {
+      if (stored.find(field.name) != nullptr) continue;
+      Column column{.name = std::string(field.name)};
+      known == 0 ? stored.columns.push_back(std::move(column)) : add_column(*this, stored, std::move(column));
+    }
+  }
+  if (stored.columns.size() == known) return false;
+  if (known > 0) return true;
+  for (const mirror::Field& field : operation.key) stored.key.emplace_back(field.name);
+  create_table(*this, stored);
+  return true;
+}
+
 void Target::create(const mirror::Table& table) {
+  if (table.columns.empty()) {
+    undescribed_.insert(table.name);
+    return;
+  }
   if (table.staging_for.empty()) return SqliteTarget::create(table);
   Definition staging{.name = table.name, .key = key_names(table.columns)};
   for (const TableColumn& column : table.columns) staging.columns.push_back({.name = column.name, .declared = sql_type(column.type)});

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <mutex>
+#include <set>
 
 #include "connectors/lib/sqlite/database.hpp"
 #include "file_identity.hpp"
@@ -33,7 +34,10 @@ class Target final : public sqlite_mirror::SqliteTarget {
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override;
   void write_state(const std::string& key, const std::optional<std::string>& value) override;
+  // A table whose events have no schema is created by its first row, with columns that have no type.
   void create(const mirror::Table& table) override;
+  void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
+  [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
   // Deletes a connector's state. The last connector also drops the state table.
   void forget(std::string_view connector);
   // Runs `work` in a transaction.
@@ -45,9 +49,13 @@ class Target final : public sqlite_mirror::SqliteTarget {
   void append_value(const mirror::Table& table, sqlite3_stmt* row, int column, std::string& out) override;
 
  private:
+  // Creates or extends such a table. Returns whether it did.
+  bool adapt_to_fields(const std::string& table, const mirror::RowOperation& operation);
+
   const Context& context_;
-  bool is_checkpointed_ = false;  // from then on, the WAL may belong to the successor
-  std::mutex files_mutex_;        // guards the next three, because a mirror has a second thread
+  std::set<std::string> undescribed_;  // the tables that their first row creates
+  bool is_checkpointed_ = false;       // from then on, the WAL may belong to the successor
+  std::mutex files_mutex_;             // guards the next three, because a mirror has a second thread
   FileIdentity file_;
   FileIdentity wal_;
   std::optional<Condition> replaced_;
