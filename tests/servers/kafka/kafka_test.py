@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The Kafka connectors against a real broker, checked with kcat. Usage: kafka_test.py BUILD_DIR [unittest arguments]"""
+import json
 import signal
 
 from tests.servers.kafka.access_cases import Access
 from tests.servers.kafka.kafka_case import CURRENT_LIBRDKAFKA, KafkaCase
 from tests.servers.kafka.login_cases import Login
 from tests.servers.kafka.sasl_gateway import SaslGateway
-from tests.support.command_line import main
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import job_section
+from tests.support.daemon import Daemon
 from tests.support.kafka_broker import PARTITIONS, PASSWORD, USER
 
 __all__ = ["Access", "KafkaTest", "Login"]
@@ -51,6 +54,16 @@ class KafkaTest(KafkaCase):
         self.prepare(self.connector("source", "in", 'topics = ["once"]\ngroup_id = "once"') | self.connector("sink", "out", 'topic = "once.copy"'))
         self.daemon.command("run", "--until-drained")
         self.assertEqual(self.read("once.copy"), self.read("once"))
+
+    def test_a_job_splits_an_array_of_objects(self):
+        self.admin.create_topic("arrays", 1)
+        self.produce("arrays", b'k|[{"id":1},{"id":2}]\nk|{"id":3}\nk|[]\n', "-K|")
+        daemon = self.enterContext(Daemon(BUILD))
+        source = job_section("source", "kafka_source", brokers=[self.broker.address()], topics=["arrays"])
+        daemon.deploy("job", "edition = 4\n" + source + job_section("sink", "file_sink", path="../out.ndjson"))
+        for _ in range(2):
+            self.assertEqual(daemon.spawn("--until-drained", "--strict").wait(120), 0, daemon.log_tail())
+            self.assertEqual([json.loads(line)["id"] for line in daemon.read("out.ndjson").splitlines()], [1, 2, 3])
 
     def test_a_corrupt_batch_stops_only_its_partition_and_is_not_skipped(self):
         self.admin.create_topic("corrupt", 2)
