@@ -146,7 +146,8 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
   json::object rule = declared;
   rule.stable_erase(kSplitArrays);
   bool needs_time = false;
-  std::int64_t time_digits = 0;  // the most that a sink takes
+  std::int64_t held_digits = kUsualTimeDigits;  // by every sink
+  std::int64_t chosen_digits = 0;               // the most that the user has set in a sink
   for (std::size_t i = 0; i < sinks.size(); ++i) {
     const JobMember& sink = sinks[i];
     json::object& file = plan.sinks[i].file;
@@ -155,7 +156,9 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
     if (sink.event.is_object()) merge_patch(own, sink.event.get_object());
     needs_time = needs_time || member_or_null(own, "time") != "";
     const json::value digits = member_or_null(own, kTimeDigits);
-    time_digits = std::max(time_digits, digits.is_int64() ? digits.get_int64() : kUsualTimeDigits);
+    if (digits.is_int64()) held_digits = std::min(held_digits, digits.get_int64());
+    if (digits.is_int64() && sink.event.is_object() && sink.event.get_object().contains(kTimeDigits))
+      chosen_digits = std::max(chosen_digits, digits.get_int64());
     file.stable_erase("event");
     if (gets_events(source, sink, kinds[i])) {
       list_origin_fields(sink, own, plan.sinks[i]);
@@ -166,7 +169,8 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
     }
   }
   if (!needs_time) rule["time"] = "";
-  if (time_digits != kUsualTimeDigits) rule.emplace(kTimeDigits, time_digits);
+  if (const std::int64_t digits = chosen_digits > 0 ? chosen_digits : held_digits; digits != kUsualTimeDigits)
+    rule.emplace(kTimeDigits, digits);
   plan.source.stable_erase("event");
   if (has_event_steps(source, plan.source) && produces_events(source) && kinds.front() != RecordKind::kChanges)
     store_event_rule(source, std::move(rule), plan.source);

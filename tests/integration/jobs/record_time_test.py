@@ -103,6 +103,7 @@ class RecordTime(unittest.TestCase):
         self.job(text, self.lake(), points, edition=3)
         self.assertRegex(self.daemon.cli("check"), rf'(?s)(?=.*{ARRIVAL}.*`path_time = "origin"`)(?=.*`point_time = "origin"`)')
         self.drain("--strict")
+        self.assertIn(ARRIVAL, self.daemon.log())
         self.assertGreaterEqual(self.point_times(written)[0] // 10**9, NOW.timestamp())
         self.assertGreaterEqual(self.filed()[0][1], f"{NOW:%F}")
         self.job(text, self.lake(path_time="log"), self.influxdb(point_time="origin")[0], edition=3)
@@ -158,6 +159,11 @@ class RecordTime(unittest.TestCase):
         self.assertEqual([event["time"] for event in events.values()], [f"2026-03-01T09:00:01.{fraction}Z" for *_, fraction in cases.values()])
         self.assertEqual(events["brief"]["timestamp"], events["brief"]["time"])
         self.assertRegex(events["usual"]["received"], r":\d\d(\.\d{3})?Z")
+
+    def test_the_sources_steps_write_times_that_mongodb_holds_beside_another_sink(self) -> None:
+        sinks = job_section("sinks.documents", "mongodb_sink", url="mongodb://127.0.0.1:1", database="logs"), job_section("sinks.out", "stdout_sink")
+        self.job("", *sinks, steps=[{"type": "parse_container_log"}])
+        self.assertIn("time_digits = 3", self.daemon.cli("check", "--expand").partition('key = "job_documents"')[0])
 
     def test_the_summary_says_why_to_acknowledge(self) -> None:
         self.job(ndjson([{"n": 1}, {"n": "many"}]), job_section("sink", "sqlite_sink", path="../out.db"), steps=[{"type": "delete_fields", "fields": ["x"]}])
