@@ -89,8 +89,9 @@ void add_step_defaults(Tree& chain) {
   if (steps == nullptr) return;
   for (Tree& step : *steps) {
     const std::string type = string_at(step, "type");
-    if (type != "add_fields" && type != "update_fields") continue;
+    if (type != "add_fields" && type != "update_fields" && type != "cast") continue;
     boost::json::object defaults;
+    if (type == "cast" && string_at(step, "on_error") == "pass") defaults["partial"] = true;
     if (string_at(step, "mode") == "if_missing") defaults["replace_null"] = true;
     if (step.find("computed") != nullptr) defaults["now_precision"] = "ms";  // every destination's times hold milliseconds
     merge_below(step, json_to_tree(defaults, Tree(false, step.origin)));

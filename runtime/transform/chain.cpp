@@ -68,11 +68,6 @@ void describe_columns(Event& event, std::string_view header, std::string_view te
   if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, header, Value::string(text));
 }
 
-bool starts_like_array(Bytes payload) {
-  const std::size_t start = as_text(payload).find_first_not_of(" \t\r\n\xEF\xBB\xBF");
-  return start != std::string_view::npos && as_text(payload)[start] == '[';
-}
-
 bool is_array_of_objects(const Value& value) {
   return value.is(Kind::kArray) && std::ranges::all_of(value.items(), [](const Value& item) { return item.is(Kind::kObject); });
 }
@@ -178,11 +173,14 @@ class PlannedChain final : public Chain {
     }
     const bool splits = plan_.events != nullptr && plan_.events->rule().of_topic(options_.topic).splits_arrays();
     // Without steps, only an array is parsed.
-    if (splits && plan_.is_identity && record.payload && starts_like_array(*record.payload))
+    if (splits && plan_.is_identity && starts_like_array(record))
       event.value = plan_.decoder->decode(record, arena_).value_or(std::nullopt).value_or(Value());
     if (record.payload && (!plan_.is_identity || options_.trace)) {
       auto value = plan_.decoder->decode(record, arena_);
-      if (!value && plan_.tolerates_text && value.error().is(Errc::kDecode) && !starts_like_object(as_text(*record.payload)))
+      // A trace must not fail a record that an untraced run passes on.
+      const bool is_traced_only = splits && plan_.is_identity;
+      if (!value && plan_.tolerates_text && value.error().is(Errc::kDecode) &&
+          (is_traced_only || !starts_like_object(as_text(*record.payload))))
         value = std::optional(string_or_bytes(as_text(*record.payload)));
       if (!value) result_of(event).failure = Failure{"input_format", value.error()};
       if (!value || !*value) return;

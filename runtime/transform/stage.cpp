@@ -83,7 +83,7 @@ Stage Stage::read(Options& options, std::span<const Value> steps, std::size_t in
   if (type == "route" || type == "route_outbox") stage.markers = MarkerRule::kRoute;
   if (type == "unwrap_envelope") stage.markers = MarkerRule::kDrop;
   stage.on_error = read_failure_rule(options, type);
-  stage.passes_partial_result = type == "cast";
+  stage.passes_partial_result = type == "cast" && options.get("partial").is_true();
   stage.hides = hides_data(type) && type != "keep_fields";
   const auto& watches = options.watches();
   // A step that only edits the tested field leaves an unchanged TOAST value alone, whatever the test says.

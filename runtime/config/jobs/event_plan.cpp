@@ -89,17 +89,50 @@ void store_event_rule(const JobMember& member, json::object rule, json::object& 
   file["event"] = rule.empty() ? json::value(true) : json::value(std::move(rule));
 }
 
+// Whether the sink identifies a row only by what the parts of an array share, so that each part would replace the one before it.
+bool replaces_by_message(const JobMember& source, const JobMember& sink, const json::object& rule) {
+  const json::object origin = object_at(rule, "origin");
+  if (const json::value columns = member_or_null(sink.settings, "key_columns"); columns.is_array() && !columns.get_array().empty()) {
+    return std::ranges::all_of(columns.get_array(),
+                               [&](const json::value& name) { return name.is_string() && origin.contains(name.get_string()); });
+  }
+  const json::value mode = member_or_null(sink.settings, "mode");
+  const bool sets_values = sink.connector.id == "redis_sink" && mode == "key_value";
+  const json::value id = member_or_null(sink.settings, sets_values ? "key" : "id");
+  std::string_view rest = id.is_string() ? std::string_view(id.get_string()) : "";
+  if (rest.empty() && !sets_values && (sink.connector.id != "mongodb_sink" || mode != "upsert")) return false;
+  if (rest.empty()) rest = "{key}";
+  if (rest.contains("{key}") && (source.sets_key || sink.sets_key)) return false;
+  constexpr std::string_view kField = "{field.";
+  while (rest.contains(kField)) {
+    rest.remove_prefix(rest.find(kField) + kField.size());
+    if (!origin.contains(rest.substr(0, rest.find('}')))) return false;
+  }
+  return true;
+}
+
+// The user's own setting decides, if there is one.
+bool needs_whole_arrays(const JobMember& source, const JobMember& sink, const json::object& rule) {
+  for (const JobMember* const member : {&sink, &source}) {
+    const json::value chosen = member->event.is_object() ? member_or_null(member->event.get_object(), kSplitArrays) : json::value();
+    if (chosen.is_bool()) return !chosen.get_bool();
+  }
+  return replaces_by_message(source, sink, rule);
+}
+
 // Arrays are split in the source if possible, so that each part has its own offset and dead letter. If some sink needs them whole, the
-// others split them for themselves, unless the source's steps must see the parts.
+// others split them for themselves. The source's steps take precedence over a relay, and see the parts.
 void plan_array_split(const JobMember& source, const std::vector<JobMember>& sinks, const std::vector<RecordKind>& kinds,
                       const json::object& rule, PlannedJob& plan) {
   if (member_or_null(rule, kSplitArrays) != true || source.splits_payload || !produces_events(source)) return;
   std::vector<json::object*> files;
+  bool is_declined = false;
   for (std::size_t i = 0; i < sinks.size(); ++i) {
-    const bool declines = sinks[i].event.is_object() && member_or_null(sinks[i].event.get_object(), kSplitArrays) == false;
-    if (gets_events(source, sinks[i], kinds[i]) && !declines && !sinks[i].splits_payload) files.push_back(&plan.sinks[i].file);
+    const bool declines = sinks[i].splits_payload || needs_whole_arrays(source, sinks[i], rule);
+    is_declined = is_declined || declines;
+    if (gets_events(source, sinks[i], kinds[i]) && !declines) files.push_back(&plan.sinks[i].file);
   }
-  if (files.size() == sinks.size() || (source.has_transforms && !files.empty())) files = {&plan.source};
+  if (files.size() == sinks.size() || (source.has_transforms && !is_declined && !files.empty())) files = {&plan.source};
   for (json::object* const file : files) {
     json::value& event = (*file)["event"];
     (event.is_object() ? event.get_object() : event.emplace_object())[kSplitArrays] = true;

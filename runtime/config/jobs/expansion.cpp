@@ -120,6 +120,9 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
   member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";
   member.keeps_whole_rows = transform::keeps_whole_rows(json::serialize(tree_to_json(document)));
   member.splits_payload = has_payload_split(document);
+  member.sets_key = steps.is_array() && std::ranges::any_of(steps.get_array(), [](const json::value& step) {
+                      return step.is_object() && has_settings(step.get_object(), {{"type", "set_key"}});
+                    });
   member.base["edition"] = job.edition;
   return member;
 }

@@ -26,6 +26,7 @@ struct JobMember {
   bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
   bool keeps_whole_rows = true;    // the user's steps and formats; see transform::keeps_whole_rows()
   bool splits_payload = false;     // the user has a `split` step for the whole payload
+  bool sets_key = false;           // the user has a `set_key` step
   bool shares_table = false;       // a sink may write the records of several sources to one table
 };
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/changes/json_fields.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/source/position_origin.hpp"
 #include "runtime/pipeline/source/sink_reservations.hpp"
@@ -18,6 +19,12 @@ ReconnectPolicy::Reopen when_to_reopen(const plugin::ConnectorDescriptor& source
   if (source.drains) return ReconnectPolicy::Reopen::kNever;
   // Closing a local source would drop its listening port, and the unread rest of a file that was deleted.
   return source.node_local ? ReconnectPolicy::Reopen::kIfUnsafe : ReconnectPolicy::Reopen::kAfterErrors;
+}
+
+// Without steps and formats, the setting `event` does nothing in a source but split arrays.
+bool only_splits_arrays(const config::ConnectorConfig& source) {
+  const boost::json::value chain = changes::parse_or_null(source.transforms_json);
+  return chain.is_object() && chain.get_object().size() == 1 && chain.get_object().contains("event");
 }
 
 }  // namespace
@@ -95,7 +102,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                          .on_table_gone = note_gone});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
-    transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);
+    transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_,
+                                                     only_splits_arrays(config()));
   }
   partitions_.clear();
   for (std::uint32_t output = 0; output < config().streams.size(); ++output) {

@@ -8,6 +8,7 @@
 
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/transform/chain.hpp"
+#include "runtime/transform/events/event_rule.hpp"
 
 namespace sluice::pipeline {
 namespace {
@@ -19,8 +20,15 @@ constexpr std::uint64_t kGrownPollBytes = 1ULL << 20;
 
 plugin::AppendAnswer SourceTransforms::append(const RecordView& record, std::uint32_t output, std::optional<PartitionIndex> partition) {
   if (!batch_.has_partition(output, partition.value_or(PartitionIndex(0)))) return plugin::AppendAnswer::kInvalid;
-  const bool has_grown = records_max_ > usual_max_ && inputs_.size() >= usual_max_;
+  const bool has_grown = records_max_ > usual_max_ && passed_ + inputs_.size() >= usual_max_;
   if (has_grown && input_bytes_ >= kGrownPollBytes) return plugin::AppendAnswer::kFull;
+  if (only_splits_ && inputs_.empty() && !transform::starts_like_array(record)) {
+    const plugin::AppendAnswer answer = batch_.append(record, output, partition);
+    if (answer != plugin::AppendAnswer::kOk) return answer;
+    ++passed_;
+    input_bytes_ += record.key.value_or(Bytes()).size() + record.payload.value_or(Bytes()).size() + record.headers.encoded().size();
+    return answer;
+  }
   const auto copy = [this](Bytes bytes) {
     input_bytes_ += bytes.size();
     return as_bytes(arena_.copy(as_text(bytes)));
@@ -44,9 +52,9 @@ plugin::CallResult<std::uint32_t> SourceTransforms::route(std::uint32_t output, 
 }
 
 PolledRecords SourceTransforms::take() {
-  std::uint32_t stored = 0;
+  std::uint32_t stored = passed_;
   std::uint64_t filtered = 0;
-  std::uint64_t delivered = 0;
+  std::uint64_t delivered = passed_;
   std::uint64_t bytes = 0;
   const auto ran = transformer_.stream({records_, streams_, topics_}, [&](std::size_t index, const OutputViews& outputs) {
     if (!store(index, outputs)) return false;
@@ -59,7 +67,7 @@ PolledRecords SourceTransforms::take() {
   PolledRecords polled = batch_.take();
   polled.records = delivered;
   polled.filtered = filtered;
-  polled.incomplete = !ran || stored < inputs_.size();
+  polled.incomplete = !ran || stored < passed_ + inputs_.size();
   if (!ran) {
     polled.back_off = to_outcome(ran.error());
   } else if (polled.incomplete) {
@@ -67,6 +75,7 @@ PolledRecords SourceTransforms::take() {
   } else if (stored > 0) {
     resize_polls(stored, std::max(bytes, input_bytes_));
   }
+  passed_ = 0;
   inputs_.clear();
   records_.clear();
   streams_.clear();

@@ -16,8 +16,14 @@ namespace sluice::pipeline {
 class SourceTransforms final : public plugin::RecordSink {
  public:
   // Polls start at `usual_max` records, and grow to `grown_max` while their records are small.
-  SourceTransforms(RecordTransformer& transformer, SourceBatch& batch, std::uint32_t usual_max, std::uint32_t grown_max)
-      : transformer_(transformer), batch_(batch), usual_max_(usual_max), grown_max_(grown_max), records_max_(usual_max) {}
+  // With `only_splits`, the records before a poll's first array go straight to the batch.
+  SourceTransforms(RecordTransformer& transformer, SourceBatch& batch, std::uint32_t usual_max, std::uint32_t grown_max, bool only_splits)
+      : transformer_(transformer),
+        batch_(batch),
+        usual_max_(usual_max),
+        grown_max_(grown_max),
+        records_max_(usual_max),
+        only_splits_(only_splits) {}
 
   // The limit for the next poll.
   [[nodiscard]] std::uint32_t records_max() const { return records_max_; }
@@ -48,6 +54,8 @@ class SourceTransforms final : public plugin::RecordSink {
   std::uint32_t usual_max_;
   std::uint32_t grown_max_;
   std::uint32_t records_max_;
+  bool only_splits_;
+  std::uint32_t passed_ = 0;  // records of this poll that went straight to the batch
   std::vector<Input> inputs_;
   std::vector<RecordView> records_;        // one per input
   std::vector<std::string_view> streams_;  // of the configured outputs

@@ -56,6 +56,12 @@ bool starts_like_object(std::string_view text) {
   return text.starts_with('"') || text == "}";
 }
 
+bool starts_like_array(const RecordView& record) {
+  const std::string_view text = as_text(record.payload.value_or(Bytes()));
+  const std::size_t start = text.find_first_not_of(" \t\r\n\xEF\xBB\xBF");
+  return start != std::string_view::npos && text[start] == '[';
+}
+
 bool is_blank_text(const RecordView& record) {
   return record.format == SLUICE_FORMAT_TEXT && record.payload &&
          as_text(*record.payload).find_first_not_of(kPayloadBlanks) == std::string_view::npos;

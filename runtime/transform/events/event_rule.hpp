@@ -26,6 +26,7 @@ inline constexpr std::string_view kSourceKeyHeader = "sluice.source_key";
 
 // Whether the text starts like a JSON object. Such a payload never becomes a message, even if it is malformed.
 [[nodiscard]] bool starts_like_object(std::string_view text);
+[[nodiscard]] bool starts_like_array(const RecordView& record);
 
 // The connector's setting `event`. A result depends only on the arguments, so a replay gives the same bytes. One thread at a time.
 class EventRule {

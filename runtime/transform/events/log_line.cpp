@@ -70,7 +70,10 @@ std::optional<Value> outline_of_object(std::string_view json, Arena& arena) {
     const char c = json[at];
     if (c == '{' || c == '[') ++depth;
     if (depth == 0) return std::nullopt;
-    if ((c == '}' || c == ']') && --depth == 0) return at + 1 == json.size() ? std::optional(outline) : std::nullopt;
+    if ((c == '}' || c == ']') && --depth == 0) {
+      const bool lacks_field = expects_name && !outline.fields().empty();
+      return c == '}' && at + 1 == json.size() && !lacks_field ? std::optional(outline) : std::nullopt;
+    }
     if (c == ',' && depth == 1) expects_name = true;
     if (c != '"') continue;
     const auto text = Scanner{json.substr(at)}.quoted();

@@ -25,7 +25,7 @@ inline constexpr std::string_view kFilePathHeader = "file.path";
 void add_beside(Value& object, Field field, Arena& arena);
 
 // The top-level fields of a JSON object, found without decoding or validating its values. A string stays escaped, and any other value is
-// null. Returns nothing unless the first bracket closes at the last byte.
+// null. Returns nothing unless a brace closes the first bracket at the last byte.
 [[nodiscard]] std::optional<Value> outline_of_object(std::string_view json, Arena& arena);
 
 }  // namespace sluice::transform

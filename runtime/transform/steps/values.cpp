@@ -181,7 +181,9 @@ Result<Value> cast_text(std::string_view text, std::string_view type, Arena& are
 StepTypes value_steps() {
   using enum config::Kind;
   return {
-      {"cast", {required_key("fields", kMap), optional_key("fallback", kMap)}, from_options(make_cast)},
+      {"cast",
+       {required_key("fields", kMap), optional_key("fallback", kMap), optional_key("partial", kBool, "false")},
+       from_options(make_cast)},
       {"mask",
        {optional_key("replacement", kString, R"("***")"), ranged_key("keep_last", kInteger, "0", 0, 64), optional_key("pattern"),
         choice_key("field_names", {"auto", "mask", "keep"}), required_key("fields", kArray)},

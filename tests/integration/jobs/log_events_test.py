@@ -113,6 +113,12 @@ class LogEvents(unittest.TestCase):
             self.assertEqual(database.execute("SELECT count(file), count(timestamp) FROM plain").fetchall(), [(42, 42)])
         self.assertEqual((self.written("rows"), self.written("deleted")[2:], self.written("shaped")), (own, own[2:], [{"m": 0}]))
 
+    def test_a_malformed_json_line_is_neither_repaired_nor_extended(self) -> None:
+        lines = ['{"a":1]', '{"a":1,}', '{"a":', '{"a":1}{"b":2}']
+        self.job("app.log", lines, [])
+        self.drain()
+        self.assertEqual(self.written("app"), [{"message": line} for line in lines])
+
     def test_a_stack_trace_in_a_container_log_is_one_event(self) -> None:
         lines = [docker("2026-03-01 ERROR failed", "stderr"), docker("2026-03-01 INFO up"), docker("at a.B.c", "stderr")]
         self.job("app.log", lines, [CONTAINER], multiline={"start_pattern": r"^\d{4}-", "timeout": "10ms"})

@@ -54,6 +54,13 @@ class Jobs(unittest.TestCase):
         self.assertEqual(self.written(), [1, "2.50"])
         self.assertEqual(self.server.api(f"CONSUMER.INFO.{self.name}.reader")["ack_floor"]["stream_seq"], 2)
 
+    def test_arrays_and_other_messages_keep_their_order(self) -> None:
+        self.drain(self.to_file())
+        for message in '{"id":3}', "text", '[{"id":4},{"id":5}]', '{"id":6}', "[7]", "[]", '{"id":8}':
+            self.server.client("request", self.subject, message)
+        self.drain(self.to_file())
+        self.assertEqual(self.written(), [1, "2.50", 3, "whole", 4, 5, 6, "whole", 8])
+
     def test_steps_see_the_parts(self) -> None:
         self.drain(self.to_file(), transforms=[{"type": "filter", "keep": {"field": "id", "equals": 1}}])
         self.assertEqual(self.written(), [1])

@@ -5,7 +5,7 @@
 namespace sluice::transform::test {
 
 TEST(FailureRule, PassKeepsTheValuesThatACastCouldConvert) {
-  check("{`type`:`cast`,`fields`:{`a`:`integer`,`b`:`integer`,`c[*]`:`number`},`on_error`:`pass`}",
+  check("{`type`:`cast`,`fields`:{`a`:`integer`,`b`:`integer`,`c[*]`:`number`},`on_error`:`pass`,`partial`:true}",
         {{"{`a`:`x`,`b`:`02`,`c`:[`y`,`1.5`]}", "{`a`:`x`,`b`:2,`c`:[`y`,1.5]} sluice.failed_step:transforms[0] (cast)"},
          {"{`a`: `x`}", "{`a`: `x`} sluice.failed_step:transforms[0] (cast)"},
          {"{`a`:`01`,`b`:`2`}", "{`a`:1,`b`:2}"}});
@@ -19,6 +19,9 @@ TEST(FailureRule, ACastUsesTheFallbackOfAField) {
 }
 
 TEST(FailureRule, PassLeavesNoHalfAppliedEdit) {
+  check("{`type`:`cast`,`fields`:{`a`:`integer`,`b`:`integer`},`on_error`:`pass`},{`type`:`set_key`,`field`:`a`}",
+        {{"{`a`: `01`, `b`: `x`}", "{`a`: `01`, `b`: `x`} key=01 sluice.failed_step:transforms[0] (cast)"},
+         {"{`a`:`01`,`b`:`2`}", "{`a`:1,`b`:2} key=1"}});
   check(
       "{`type`:`add_fields`,`fields`:{`$headers.h`:1}},{`type`:`add_fields`,`fields`:{`$headers.h`:2},`templates`:{`t`:`{x}`},`on_error`:`"
       "pass`}",
