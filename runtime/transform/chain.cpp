@@ -147,6 +147,7 @@ class PlannedChain final : public Chain {
     trace("input_format");
     for (const Stage& stage : plan_.stages) {
       if (!apply(stage)) return false;
+      if (plan_.events) plan_.events->follow_step(events_, arena_);
       trace(stage.name);
     }
     for (Event& event : events_) {
@@ -171,12 +172,14 @@ class PlannedChain final : public Chain {
       result_of(event).failure = Failure{"input_format", error};
       return;
     }
-    const bool splits = plan_.events != nullptr && plan_.events->rule().of_topic(options_.topic).splits_arrays();
+    const EventRule* const rule = plan_.events != nullptr ? &plan_.events->rule().of_topic(options_.topic) : nullptr;
+    const bool is_text = rule != nullptr && plan_.tolerates_text && rule->is_kept_text(record);
+    const bool splits = rule != nullptr && !is_text && rule->splits_arrays();
     // Without steps, only an array is parsed.
     if (splits && plan_.is_identity && starts_like_array(record))
       event.value = plan_.decoder->decode(record, arena_).value_or(std::nullopt).value_or(Value());
     if (record.payload && (!plan_.is_identity || options_.trace)) {
-      auto value = plan_.decoder->decode(record, arena_);
+      auto value = is_text ? std::optional(string_or_bytes(as_text(*record.payload))) : plan_.decoder->decode(record, arena_);
       // A trace must not fail a record that an untraced run passes on.
       const bool is_traced_only = splits && plan_.is_identity;
       if (!value && plan_.tolerates_text && value.error().is(Errc::kDecode) &&
@@ -308,6 +311,12 @@ class PlannedChain final : public Chain {
            plan_.events->rule().of_topic(event.source_topic).extends_as_log_line(*event.source);
   }
 
+  // A source may label a payload as JSON that `input_format` declares to be text.
+  [[nodiscard]] bool stays_text(const Event& event) const {
+    return !event.modified && plan_.keeps_unmodified && plan_.events && event.value.is(Kind::kString) &&
+           plan_.events->rule().of_topic(event.source_topic).keeps_text() && event.value.text() == as_text(*event.source->payload);
+  }
+
   Result<void> encode(const Event& event, std::size_t& total_bytes) {
     Output& output = outputs_.emplace_back(Output{*event.source, event.source_topic});
     RecordView& record = output.record;
@@ -334,7 +343,7 @@ class PlannedChain final : public Chain {
       if (as_text(*record.payload).starts_with("\xEF\xBB\xBF")) record.payload = record.payload->subspan(3);
       if (record.format != SLUICE_FORMAT_JSON && is_utf8(as_text(*record.payload))) record.format = SLUICE_FORMAT_JSON;
     }
-    if (awaits_origin(event) && record.format == SLUICE_FORMAT_JSON) record.format = SLUICE_FORMAT_TEXT;
+    if (record.format == SLUICE_FORMAT_JSON && (awaits_origin(event) || stays_text(event))) record.format = SLUICE_FORMAT_TEXT;
     const std::size_t bytes = stored_bytes(record);
     if (bytes > entry::kRecordBytesMax) {
       return fail(Errc::kLimit,

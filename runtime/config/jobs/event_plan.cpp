@@ -44,6 +44,19 @@ bool stores_whole_payload(const JobMember& sink) {
   return is_set("payload_field") || is_set("payload_column");
 }
 
+bool keeps_lines_as_text(const JobMember& member) {
+  return member.reads_text && has_edition(member, kFirstParsedEventEdition);
+}
+
+// Applies the user's settings to the declared rule. Extending a source's objects declares them to be log lines.
+void merge_own_event(const JobMember& member, json::object& rule) {
+  const bool was_extended = member_or_null(rule, "extend_objects") == true;
+  if (member.event.is_object()) merge_patch(rule, member.event.get_object());
+  if (has_edition(member, kFirstParsedEventEdition) && !was_extended && member_or_null(rule, "extend_objects") == true)
+    rule.emplace("own_time", true);
+  if (keeps_lines_as_text(member)) rule.emplace("as_text", true);
+}
+
 json::object event_rule_of_source(const JobMember& source, const json::object& file) {
   json::object rule = object_at(file, "event");
   for (const std::string& setting : source.declaration.event_lists) {
@@ -55,7 +68,7 @@ json::object event_rule_of_source(const JobMember& source, const json::object& f
       merge_patch(rule, json::object{{"origin", std::move(origin)}, {"extend_objects", true}});
     }
   }
-  if (source.event.is_object()) merge_patch(rule, source.event.get_object());
+  merge_own_event(source, rule);
   return rule;
 }
 
@@ -186,7 +199,7 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
     json::object& file = plan.sinks[i].file;
     json::object own = rule;
     merge_patch(own, object_at(file, "event"));
-    if (sink.event.is_object()) merge_patch(own, sink.event.get_object());
+    merge_own_event(sink, own);
     needs_time = needs_time || member_or_null(own, "time") != "";
     const json::value digits = member_or_null(own, kTimeDigits);
     if (digits.is_int64()) held_digits = std::min(held_digits, digits.get_int64());
@@ -205,7 +218,8 @@ void plan_events(const JobMember& source, const std::vector<JobMember>& sinks, c
   if (const std::int64_t digits = chosen_digits > 0 ? chosen_digits : held_digits; digits != kUsualTimeDigits)
     rule.emplace(kTimeDigits, digits);
   plan.source.stable_erase("event");
-  if (has_event_steps(source, plan.source) && produces_events(source) && kinds.front() != RecordKind::kChanges)
+  if ((has_event_steps(source, plan.source) || keeps_lines_as_text(source)) && produces_events(source) &&
+      kinds.front() != RecordKind::kChanges)
     store_event_rule(source, std::move(rule), plan.source);
   plan_array_split(source, sinks, kinds, declared, plan);
 }

@@ -119,6 +119,8 @@ Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, con
   const std::string format = string_at(document, "output_format");
   member.encodes_output = document.find("output_format") != nullptr && format != "json" && format != "auto";
   member.keeps_whole_rows = transform::keeps_whole_rows(json::serialize(tree_to_json(document)));
+  const Tree* const input = document.find("input_format");
+  member.reads_text = input != nullptr && (string_at(document, "input_format") == "text" || string_at(*input, "type") == "text");
   member.splits_payload = has_payload_split(document);
   member.sets_key = steps.is_array() && std::ranges::any_of(steps.get_array(), [](const json::value& step) {
                       return step.is_object() && has_settings(step.get_object(), {{"type", "set_key"}});

@@ -25,6 +25,7 @@ struct JobMember {
   boost::json::value event{};      // the user's setting, or null
   bool encodes_output = false;     // the user has chosen an `output_format` other than JSON
   bool keeps_whole_rows = true;    // the user's steps and formats; see transform::keeps_whole_rows()
+  bool reads_text = false;         // the user's `input_format` is text
   bool splits_payload = false;     // the user has a `split` step for the whole payload
   bool sets_key = false;           // the user has a `set_key` step
   bool shares_table = false;       // a sink may write the records of several sources to one table

@@ -76,6 +76,8 @@ Configured<EventRule> EventRule::read(const Value& setting) {
                                optional_key("topics", KeyKind::kAny),
                                optional_key("extend_objects", KeyKind::kAny),
                                optional_key("extend_parsed", KeyKind::kBool, "false"),
+                               optional_key("own_time", KeyKind::kBool, "false"),
+                               optional_key("as_text", KeyKind::kBool, "false"),
                                optional_key("skip_blank_lines", KeyKind::kBool, "false"),
                                optional_key("split_arrays", KeyKind::kBool, "false"),
                                optional_key("steps_only", KeyKind::kBool, "false")};
@@ -91,6 +93,8 @@ Configured<EventRule> EventRule::read(const Value& setting) {
   if (!objects.is(Kind::kNull) && !objects.is(Kind::kBool) && !rule.extends_log_lines_)
     options.reject("extend_objects", R"(write true, false or "logs")");
   rule.extends_parsed_ = options.flag("extend_parsed");
+  rule.takes_own_time_ = options.flag("own_time");
+  rule.keeps_text_ = options.flag("as_text");
   rule.skips_blank_lines_ = options.flag("skip_blank_lines");
   rule.splits_arrays_ = options.flag("split_arrays");
   rule.is_for_steps_only_ = options.flag("steps_only");
@@ -137,8 +141,12 @@ bool EventRule::splits_arrays_in_any_topic() const {
   return splits_arrays_ || std::ranges::any_of(topic_rules_, &EventRule::splits_arrays);
 }
 
+bool EventRule::is_kept_text(const RecordView& record) const {
+  return keeps_text_ && (record.format == SLUICE_FORMAT_TEXT || record.format == SLUICE_FORMAT_RAW);
+}
+
 bool EventRule::extends_as_log_line(const RecordView& record) const {
-  if (!extends_log_lines_ || record.format != SLUICE_FORMAT_TEXT) return false;
+  if (!extends_log_lines_ || keeps_text_ || record.format != SLUICE_FORMAT_TEXT) return false;
   const auto path = record.headers.find(kFilePathHeader);
   return !path || is_log_path(as_text(*path));
 }
@@ -167,14 +175,15 @@ void EventRule::omit(std::string_view field) {
 std::optional<Value> EventRule::bare_content(const RecordView& record, Arena& arena) const {
   if (!record.payload || !has_builtin_format(record) || (skips_blank_lines_ && is_blank_text(record))) return std::nullopt;
   const std::string_view text = as_text(*record.payload);
-  if (starts_like_object(text)) return std::nullopt;
+  const bool is_message = is_kept_text(record);
+  if (!is_message && starts_like_object(text)) return std::nullopt;
   // A malformed row must become a dead letter, and not add columns to its table.
   for (const HeaderView header : record.headers) {
     if (header.name.ends_with(".csv_error")) return std::nullopt;
   }
   // PostgreSQL's text cannot hold a NUL.
   if (!is_utf8(text) || text.contains('\0')) return Value::bytes(text);
-  if (!may_be_bare_value(trimmed_payload(text), record.format == SLUICE_FORMAT_TEXT)) return Value::string(text);
+  if (is_message || !may_be_bare_value(trimmed_payload(text), record.format == SLUICE_FORMAT_TEXT)) return Value::string(text);
   return parse_json(text, arena).value_or(Value::string(text));
 }
 
@@ -226,7 +235,8 @@ bool EventRule::render_extended(RecordView& record, bool is_line, TimestampUs st
   const std::string_view text = trimmed_payload(as_text(*record.payload));
   auto outline = outline_of_object(text, arena);
   if (!outline) return false;
-  if (is_line && record.origin_timestamp.value() == 0) record.origin_timestamp = time_of_line(*outline).value_or(TimestampUs());
+  if ((is_line || takes_own_time_) && record.origin_timestamp.value() == 0)
+    record.origin_timestamp = time_of_line(*outline).value_or(TimestampUs());
   const std::size_t own = outline->fields().size();
   complete(*outline, is_line, record, stored_at, arena);
   Value added = Value::object();
@@ -244,7 +254,7 @@ RecordView EventRule::apply(const RecordView& record, TimestampUs stored_at, Are
   if (is_for_steps_only_ || !record.payload || !has_builtin_format(record)) return record;
   RecordView out = record;
   out.format = SLUICE_FORMAT_JSON;
-  const bool is_object = starts_like_object(as_text(*record.payload));
+  const bool is_object = !is_kept_text(record) && starts_like_object(as_text(*record.payload));
   const bool is_line = is_object && extends_as_log_line(record);
   if (is_object && !is_line && !extends_unmarked(record)) return out;
   json_.clear();

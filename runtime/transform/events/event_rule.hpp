@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // Turns a record into an event, which is a JSON object. docs/reference/events.md specifies the rule.
 //
-// A job derives two further keys of `event`. With `steps_only`, only a sink's transforms see events. `topics.NAME` is a table of the keys
-// that replaces the others for one topic, for a job with different kinds of sources.
+// A job derives further keys of `event`. With `steps_only`, only a sink's transforms see events. With `as_text`, a payload is a message
+// unless it is labelled as JSON. With `own_time`, every extended object gives the record its time, as a log's line does. `topics.NAME` is a
+// table of the keys that replaces the others for one topic, for a job with different kinds of sources.
 #pragma once
 
 #include <cstdint>
@@ -63,6 +64,10 @@ class EventRule {
   }
   // Such a record needs no kCompleteEventHeader, because a step that changes it also changes its format to JSON.
   [[nodiscard]] bool extends_as_log_line(const RecordView& record) const;
+  [[nodiscard]] bool takes_own_time() const { return takes_own_time_; }
+  [[nodiscard]] bool keeps_text() const { return keeps_text_; }
+  // Whether the payload is a message even if it looks like JSON.
+  [[nodiscard]] bool is_kept_text(const RecordView& record) const;
   [[nodiscard]] bool extends_parsed() const { return extends_parsed_; }
   [[nodiscard]] bool skips_blank_lines() const { return skips_blank_lines_ && !is_for_steps_only_; }
   [[nodiscard]] bool splits_arrays() const { return splits_arrays_; }
@@ -90,6 +95,8 @@ class EventRule {
   bool extends_objects_ = false;
   bool extends_log_lines_ = false;
   bool extends_parsed_ = false;
+  bool takes_own_time_ = false;
+  bool keeps_text_ = false;
   bool skips_blank_lines_ = false;
   bool splits_arrays_ = false;
   bool is_for_steps_only_ = false;

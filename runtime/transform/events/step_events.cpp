@@ -117,12 +117,13 @@ bool StepEvents::make_event(Event& event, Arena& arena) {
   Output current{.record = *event.source, .topic = event.source_topic};
   if (!event.store_metadata(current, arena)) return false;
   const bool is_line = is_object && rule.extends_as_log_line(*event.source);
-  if (const auto time = is_line && current.record.origin_timestamp.value() == 0 ? time_of_line(event.value) : std::nullopt) {
+  const bool has_own_time = is_line || (is_object && rule.takes_own_time());
+  if (const auto time = has_own_time && current.record.origin_timestamp.value() == 0 ? time_of_line(event.value) : std::nullopt) {
     event.set_time(*time, arena);
     current.record.origin_timestamp = *time;
   }
   if (!is_object) {
-    const bool is_as_read = event.builtin_input && !event.modified;
+    const bool is_as_read = event.builtin_input && !event.modified && (!rule.keeps_text() || rule.is_kept_text(*event.source));
     const std::optional<Value> content = is_as_read ? rule.bare_content(*event.source, arena) : std::optional(event.value);
     // No mask can search Base64.
     if (!content || (has_mask_ && content->is(Kind::kBytes))) return false;
@@ -148,9 +149,14 @@ void StepEvents::update_time(Event& event, Arena& arena) {
   if (rule.extends_parsed()) event.added_time = rule.update_time(event.value, event.added_time, record_time_us(event), arena);
 }
 
+void StepEvents::follow_step(std::span<Event> results, Arena& arena) {
+  for (Event& event : results) {
+    // Only a parser, which updates the field itself, sets the time without loading the metadata.
+    if (event.completed && event.loaded_metadata.is(Kind::kObject)) update_time(event, arena);
+  }
+}
+
 void StepEvents::finish(Event& event, Arena& arena) {
-  // Only a parser, which updates the field itself, sets the time without loading the metadata.
-  if (event.completed && event.loaded_metadata.is(Kind::kObject)) update_time(event, arena);
   if (!event.completed && !replaces_payload_ && event.value.is(Kind::kObject) &&
       rule_.of_topic(event.source_topic).extends_as_log_line(*event.source))
     make_event(event, arena);

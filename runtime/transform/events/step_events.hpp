@@ -27,6 +27,8 @@ class StepEvents {
   void complete_parsed(Event& event, Arena& arena);
   // Makes the event's time field follow a change of $timestamp.
   void update_time(Event& event, Arena& arena);
+  // Call it after each step, which may have changed $timestamp.
+  void follow_step(std::span<Event> results, Arena& arena);
   // Call it for an event that the steps have modified, after the last one.
   void finish(Event& event, Arena& arena);
   [[nodiscard]] EventRule& rule() { return rule_; }

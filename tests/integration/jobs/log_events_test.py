@@ -74,6 +74,39 @@ class LogEvents(unittest.TestCase):
         self.drain()
         self.assertEqual(self.written("app"), [{"at": "2026-03-01 09:00:01", "timestamp": STAMP, "file": path}])
 
+    def test_later_steps_see_the_corrected_time(self) -> None:
+        timed = [{"type": "parse_regex", "pattern": "(?P<at>.+)"}, {"type": "timestamp", "field": "at", "from": "unix", "target": "$timestamp"}]
+        later = {"renamed": {"type": "rename_fields", "fields": {"timestamp": "date"}}, "copied": {"type": "add_fields", "copy": {"date": "timestamp"}},
+                 "tested": {"type": "add_fields", "fields": {"date": STAMP}, "when": {"field": "timestamp", "equals": STAMP}},
+                 "scripted": {"type": "jq", "program": "{date: .timestamp}"}}
+        for name, step in later.items():
+            self.job(f"{name}.log", [str(MICROSECONDS // 10**6)], [*timed, step])
+        self.drain()
+        self.assertEqual({name: [event.get("date") for event in self.written(name)] for name in later}, {name: [STAMP] for name in later})
+
+    def test_extended_rows_give_the_record_their_time(self) -> None:
+        lines, extended = [json.dumps({"@timestamp": TIME})], {"event": {"extend_objects": True}}
+        self.job("plain.jsonl", lines, [], **extended)
+        self.job("changed.jsonl", lines, [ADD_ENV], **extended)
+        self.job("older.jsonl", lines, [ADD_ENV], edition=3, **extended)
+        self.drain()
+        self.assertEqual([self.written(name)[0]["timestamp"] for name in ("plain", "changed")], [STAMP, STAMP])
+        self.assertEqual((self.times("changed"), self.times("older")), ([MICROSECONDS], [None]))
+
+    def test_text_input_keeps_each_line_in_message(self) -> None:
+        lines = ["plain", "[1,2]", '"quoted"', '{"cut":', *(f'{{"x": {n}}}' for n in range(40))]  # enough for a row block
+        chains = {"plain.log": [], "rows.jsonl": [], "changed.log": [ADD_ENV], "tested.log": [{"type": "filter", "drop": {"field": "message", "equals": "-"}}]}
+        for file, steps in chains.items():
+            self.job(file, lines, steps, *([] if steps else [to_file(file.partition(".")[0] + "_own", format="ndjson", transforms=[ADD_ENV])]), input_format="text")
+        self.job("parsed.log", lines[4:5], [{"type": "parse_json"}], input_format="text")
+        self.job("older.log", [lines[1], lines[4]], [], edition=3, input_format="text")
+        self.drain()
+        for name in "plain", "rows", "changed", "tested", "plain_own", "rows_own":
+            with self.subTest(name):
+                self.assertEqual([event.get("message") for event in self.written(name)], lines)
+        self.assertEqual(self.written("parsed"), [{"x": 0, "timestamp": ANY, "file": ANY}])
+        self.assertEqual(self.written("older"), [{"value": [1, 2], "timestamp": ANY, "file": ANY}, {"x": 0}])
+
     def test_a_syslog_file_has_local_times_that_are_not_in_the_future(self) -> None:
         now = datetime.now(UTC).astimezone().replace(microsecond=0)
         times = [(now - age).astimezone() for age in (timedelta(days=3), timedelta(days=300), timedelta(hours=-2))]
