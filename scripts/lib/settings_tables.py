@@ -69,7 +69,7 @@ ADVANCED_IN = {
     "airbyte_source": ["directory", "ignore_deletes", "records"],
     "clickhouse_sink": ["compression", "payload_column", "settings", "token"],
     "delta_sink": ["tls.ca_file"],
-    "elasticsearch_sink": ["compression", "failover_urls", "payload_field", "pipeline", "token"],
+    "elasticsearch_sink": ["compression", "failover_urls", "nested_text", "payload_field", "pipeline", "token"],
     "elasticsearch_source": ["check_keys", "keep_source"],
     "file_sink": ["csv.escape_formulas", "csv.header", "flush_interval"],
     "file_source": [*CSV, "compression", "encoding", "ignore_older", "include_metadata", "long_line", "multiline.continue_pattern",

@@ -285,6 +285,33 @@ class Times(Case):
         self.assertEqual(self.call("GET", "-copy-2026-03-01/_doc/a")["_source"], {"@timestamp": "2026-03-01T09:00:01Z"})
 
 
+class Logs(Case):
+    def load(self, documents: list[Json], index: str = "-copy", edition: int = 4, file: str = "app.log") -> None:
+        self.daemon.write(file, ndjson(documents))
+        source = job_section("source", "file_source", paths=[f"../{file}"])
+        self.daemon.deploy(file.partition(".")[0], f'edition = {edition}\n{source}{self.index.replace("-copy", index)}')
+        self.assertEqual(self.daemon.spawn("--until-drained", "--strict").wait(120), 0, self.daemon.log_tail())
+
+    def test_a_row_goes_to_the_index_of_its_own_time(self) -> None:
+        times = ["2026-03-01T09:00:01Z", "2026-03-02T00:30:00+01:00", "2026-03-02T00:30:00+0100", "2026-03-01T23:59:59.5", "2026-03-01", 1772355601000]
+        self.call("PUT", "-2026-03-01", {"mappings": {"properties": {"@timestamp": {"type": "date"}}}})
+        self.load([{"@timestamp": time} for time in times], "-{date}", file="rows.jsonl")
+        self.call("POST", "-2026-03-01/_refresh")
+        self.assertEqual(self.call("GET", "-2026-03-01/_count")["count"], len(times))
+
+    def test_nested_strings_are_found_by_word_and_by_keyword(self) -> None:
+        wide = {f"m{n}": "x" for n in range(240)}
+        self.load([{"error": {"message": "Connection refused"}}, {"error": {"message": "Gone", "causes": [{"text": "No route"}]}, "wide": wide}])
+        for query in ({"match": {"error.message": "refused"}}, {"term": {"error.message.keyword": "Connection refused"}},
+                      {"match": {"error.causes.text": "route"}}, {"term": {"wide.m239.keyword": "x"}}):
+            self.assertEqual(len(self.found(query)), 1, query)
+
+    def test_an_object_of_edition_3_keeps_its_keywords(self) -> None:
+        self.load([{"error": {"message": "Connection refused"}}], edition=3, file="older.log")
+        self.load([{"error": {"message": "Connection refused", "cause": "No route"}}])
+        self.assertEqual([len(self.found({"term": term})) for term in ({"error.message": "Connection refused"}, {"error.cause": "No route"})], [2, 1])
+
+
 class OneOff(Case):
     def after_each_page(self, action: Callable[[], object]) -> str:
         def change(_: str, text: str) -> str:

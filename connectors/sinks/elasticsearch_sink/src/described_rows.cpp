@@ -126,7 +126,7 @@ DescribedRows::Plan& DescribedRows::plan_for(const std::string& index, const Tab
   return plan;
 }
 
-values::Fit DescribedRows::append_value(const std::string& index, const Column& column, JsonValue field, bool has_database_text,
+values::Fit DescribedRows::append_value(const std::string& index, const Column& column, JsonValue field, const TableSchema& table,
                                         std::string& out) {
   const bool is_inferred = column.lists.has_value();
   if (is_inferred && is_indexed_as_written(field, column.stored.storage.kind)) {
@@ -134,13 +134,16 @@ values::Fit DescribedRows::append_value(const std::string& index, const Column& 
     return values::Fit::kExact;
   }
   const values::Storage& storage = is_inferred && field.kind() == JsonKind::kArray ? *column.lists : column.stored.storage;
-  values::Fit fit = decoder_.decode(field, storage, has_database_text, value_);
+  values::Fit fit = decoder_.decode(field, storage, table.has_database_text, value_);
   if ((is_inferred || column.type.kind == TypeKind::kString) && values::loses_text(field, value_.kind))
     fit = std::max(fit, values::Fit::kRounded);
   const bool has_members = value_.kind >= TypeKind::kList && typed_.has_json(index);
   std::string whole;
   values::append_json(value_, values::JsonStyle::kNative, has_members ? whole : out);
-  return has_members ? std::max(fit, fit_members(typed_, index, column.stored.name, json_.parse(whole), out)) : fit;
+  if (!has_members) return fit;
+  // A database's JSON column gets the mapping that it has in a mirror.
+  const bool prefers_text = maps_nested_text_ && !is_source_table(table);
+  return std::max(fit, fit_members(typed_, index, column.stored.name, json_.parse(whole), prefers_text, out));
 }
 
 // Even rounding is a warning if the column has outgrown its field, because 9.5 in a `long` gives wrong answers.
@@ -182,7 +185,7 @@ bool DescribedRows::write(const std::string& index, const TableSchema& table, Js
       json.key(field.key()).value(field);
     } else {
       mirror::StoredColumn& column = found->second->stored;
-      const values::Fit fit = append_value(index, *found->second, field, table.has_database_text, value.erase());
+      const values::Fit fit = append_value(index, *found->second, field, table, value.erase());
       json.key(field.key()).raw(value);
       if (is_partial && column.has_originals) originals.try_emplace(values::original_column(column.name));
       if (fit == values::Fit::kExact) continue;

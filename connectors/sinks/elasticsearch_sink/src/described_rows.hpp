@@ -26,8 +26,13 @@ struct AddedTime {
 // Writes described and inferred fields to typed indexes, outside cdc mode.
 class DescribedRows {
  public:
-  DescribedRows(Cluster& cluster, Indexes& indexes, const Context& context, bool infers, bool maps_unsigned)
-      : context_(context), infers_(infers), indexes_(indexes), typed_(cluster, maps_unsigned), misfits_(context) {}
+  DescribedRows(Cluster& cluster, Indexes& indexes, const Context& context, bool infers, bool maps_unsigned, bool maps_nested_text)
+      : context_(context),
+        infers_(infers),
+        maps_nested_text_(infers && maps_nested_text),
+        indexes_(indexes),
+        typed_(cluster, maps_unsigned),
+        misfits_(context) {}
 
   // An index may have been deleted or rolled over since the last batch.
   void begin_batch();
@@ -57,12 +62,13 @@ class DescribedRows {
   [[nodiscard]] Plan& plan_for(const std::string& index, const TableSchema& table, JsonValue row);
   void plan_described(const std::string& index, const TableSchema& table, JsonValue row, Plan& plan);
   void plan_inferred(const std::string& index, JsonValue row, Plan& plan);
-  [[nodiscard]] values::Fit append_value(const std::string& index, const Column& column, JsonValue field, bool has_database_text,
+  [[nodiscard]] values::Fit append_value(const std::string& index, const Column& column, JsonValue field, const TableSchema& table,
                                          std::string& out);
   void report(const std::string& index, const TableColumn& column, values::Fit fit);
 
   const Context& context_;
   const bool infers_;
+  const bool maps_nested_text_;
   Indexes& indexes_;
   TypedIndexes typed_;
   values::MisfitReport misfits_;

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
+#include <chrono>
 #include <map>
 #include <utility>
 
@@ -25,6 +27,24 @@ bool is_from_index(const Record& record) {
 std::string timestamp_text(std::int64_t time_us) {
   const std::string text = us_to_rfc3339(time_us);
   return text.substr(0, text.size() - 4) + 'Z';
+}
+
+// Reads ISO 8601 as the server does, where a time without a zone is UTC. The size of a Unix time tells seconds from milliseconds.
+std::optional<std::int64_t> document_time_us(JsonValue field) {
+  if (field.kind() == JsonKind::kNumber) {
+    std::int64_t count = 0;
+    std::from_chars(field.text().data(), field.text().data() + field.text().size(), count);
+    if (count < 100'000'000 || count >= 100'000'000'000'000) return std::nullopt;
+    return count * (count < 100'000'000'000 ? 1'000'000 : 1000);
+  }
+  constexpr std::size_t kDateSize = 10;
+  if (field.text().size() < kDateSize) return std::nullopt;
+  if (const auto time = rfc3339_to_us(field.text())) return time;
+  std::string text(field.text());
+  for (const char* const rest : {"Z", ":00", ":00Z", "T00:00:00Z"}) {
+    if (const auto time = rfc3339_to_us(text + rest)) return time;
+  }
+  return rfc3339_to_us(text.insert(text.size() - 2, ":"));  // an offset such as +0100
 }
 
 std::string kafka_document_id(const Batch& batch, const Record& record) {
@@ -144,21 +164,24 @@ bool ElasticsearchSink::admit(const Record& record) {
          order_.admit(body_.size(), index_, id_, /*merges=*/settings_.mode == Mode::kUpsert && !record.is_tombstone());
 }
 
-void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
+void ElasticsearchSink::select_index(const Batch& batch, const Record& record, JsonValue document) {
   if (!index_.empty() && index_template_.is_constant()) return;
-  index_template_.render(batch, record, index_);
+  const auto own_time = settings_.time_field.empty() ? std::nullopt : document_time_us(document[settings_.time_field]);
+  const auto time = std::chrono::floor<std::chrono::seconds>(std::chrono::microseconds(own_time.value_or(record.event_time_us())));
+  const NameTemplate::Input input{.location = batch.origin_of(record), .time = time.count(), .record = &record};
+  index_template_.render(input, index_);
   has_plain_names_ ? normalize_plain_name(index_) : lower_ascii(index_);
   if (!index_template_.is_constant()) check_index_name(settings_, index_);
-  if (has_plain_names_) choose_name(batch, record);
+  if (has_plain_names_) choose_name(input);
 }
 
-void ElasticsearchSink::choose_name(const Batch& batch, const Record& record) {
-  alias_template_.render(batch, record, alias_);
+void ElasticsearchSink::choose_name(const NameTemplate::Input& input) {
+  alias_template_.render(input, alias_);
   lower_ascii(alias_);
   std::string& chosen = chosen_[alias_];
   if (chosen.empty()) {
     if (is_index_name(alias_)) check_index_name(settings_, alias_);
-    const Batch::Location origin = batch.origin_of(record);
+    const Batch::Location origin = input.location;
     const auto rival = topics_.find_rival(origin, settings_.index, [&](std::string_view /*stream*/, std::string_view topic) {
       return are_inseparable(settings_.index, std::string(origin.topic), std::string(topic));
     });
@@ -266,7 +289,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   const JsonValue document = record.is_tombstone() ? JsonValue() : read_document(batch, record);
   const bool has_schema = settings_.mapping == Mapping::kConnectSchema;
   if (is_explicit && has_schema && document["payload"].is_null()) return encode_tombstone(batch, record, out);
-  select_index(batch, record);
+  select_index(batch, record, document);
   const bool has_own_id = select_id(batch, record);
   if (has_own_id && !admit(record)) return;
   if (record.is_tombstone()) {

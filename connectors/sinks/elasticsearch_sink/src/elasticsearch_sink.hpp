@@ -62,8 +62,8 @@ class ElasticsearchSink : public Sink {
   // Call it for an ID that is not the record's position. Behaves as RetryOrder::admit does.
   [[nodiscard]] bool admit(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
-  void select_index(const Batch& batch, const Record& record);
-  void choose_name(const Batch& batch, const Record& record);
+  void select_index(const Batch& batch, const Record& record, JsonValue document = {});
+  void choose_name(const NameTemplate::Input& input);
   void begin_item(std::string_view action, std::string& out) const;
 
   Settings settings_;
@@ -80,7 +80,7 @@ class ElasticsearchSink : public Sink {
   Indexes indexes_{cluster_, api_, documents_};
   // A pipeline may change the types of the fields, and a payload field is always text.
   const bool infers_ = settings_.infer_types && settings_.pipeline.empty() && settings_.text_field.empty();
-  DescribedRows rows_{cluster_, indexes_, context_, infers_, settings_.unsigned_integers};
+  DescribedRows rows_{cluster_, indexes_, context_, infers_, settings_.unsigned_integers, settings_.nested_text};
   FieldNames names_;
   cdc::UnsignedColumns unsigned_;
   StateIndex state_{settings_, context_, cluster_};

@@ -205,7 +205,7 @@ bool has_json_members(JsonValue field) {
 
 std::string member_mapping(std::string_view type) {
   if (type == "object") return R"({"type":"object"})";
-  return leaf_mapping(type, "member", type == "keyword");
+  return leaf_mapping(type, "member", type == "keyword", type == "text" ? kKeywordSubfield : "");
 }
 
 bool is_outdated_field(JsonValue field, const Type& type) {

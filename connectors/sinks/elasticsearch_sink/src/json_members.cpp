@@ -19,12 +19,26 @@ namespace {
 using values::Fit;
 using FieldChanges = std::map<std::string, std::string, std::less<>>;  // JSON by name; an empty text removes the field
 
-std::int64_t count_fields(JsonValue mapping) {
-  std::int64_t count = 0;
-  for (const char* const group : {"properties", "fields"}) {
-    for (const JsonValue field : mapping[group]) count += 1 + count_fields(field);
+struct FieldCount {
+  std::int64_t members = 0;
+  std::int64_t fields = 0;  // includes subfields, as the server's limit does
+};
+
+FieldCount count_fields(JsonValue mapping) {
+  FieldCount count;
+  for (const JsonValue subfield : mapping["fields"]) count.fields += 1 + count_fields(subfield).fields;
+  for (const JsonValue member : mapping["properties"]) {
+    const FieldCount inner = count_fields(member);
+    count.members += 1 + inner.members;
+    count.fields += 1 + inner.fields;
   }
   return count;
+}
+
+bool has_keyword_member(JsonValue field) {
+  bool found = field["type"].text() == "keyword" && field["meta"]["sluice_type"].text() == "member";
+  for (const JsonValue member : field["properties"]) found = found || has_keyword_member(member);
+  return found;
 }
 
 // The server reads dots as a path, and refuses a blank part.
@@ -50,7 +64,7 @@ std::string_view mapped_type(JsonValue field) {
 // One pass over a value, which plans at most `room` new fields.
 class MemberWalk {
  public:
-  explicit MemberWalk(std::int64_t room) : room_(room) {}
+  MemberWalk(FieldCount room, bool maps_text) : room_(room), maps_text_(maps_text) {}
 
   // `is_member` is false until the walk enters JSON, which may be part of a struct.
   void write(JsonValue value, JsonValue field, const std::string& path, bool is_member, JsonWriter& json) {
@@ -78,7 +92,7 @@ class MemberWalk {
     if (added_.empty()) return out;
     JsonWriter json(out);
     json.begin_object();
-    for (const auto& [path, type] : added_) json.key(path).raw(member_mapping(type));
+    for (const auto& [path, type] : added_) json.key(path).raw(member_mapping(is_text(type) ? "text" : type));
     json.end_object();
     return out;
   }
@@ -88,14 +102,21 @@ class MemberWalk {
   bool lacks_room = false;
 
  private:
+  [[nodiscard]] bool is_text(std::string_view type) const { return maps_text_ && type == "keyword"; }
+
   [[nodiscard]] bool claim(JsonValue field, const std::string& path, std::string_view type) {
     constexpr int kDotsMax = 18;  // index.mapping.depth.limit is 20
-    if (field.exists()) return type == mapped_type(field);
+    if (field.exists()) return type == mapped_type(field) || (type == "keyword" && mapped_type(field) == "text");
     if (const auto found = added_.find(path); found != added_.end()) return found->second == type;
     if (std::ranges::count(path, '.') > kDotsMax) return false;
-    lacks_room = std::ssize(added_) >= room_;
-    if (!lacks_room) added_.emplace(path, type);
-    return !lacks_room;
+    const std::int64_t fields = is_text(type) ? 2 : 1;
+    if (room_.members < 1 || room_.fields < fields) {
+      lacks_room = true;
+      return false;
+    }
+    room_ = {.members = room_.members - 1, .fields = room_.fields - fields};
+    added_.emplace(path, type);
+    return true;
   }
 
   [[nodiscard]] bool claim_parents(JsonValue field, const std::string& path, std::string_view name) {
@@ -117,7 +138,8 @@ class MemberWalk {
     json.end_object();
   }
 
-  std::int64_t room_;
+  FieldCount room_;
+  bool maps_text_;
   std::map<std::string, std::string_view> added_;  // types by path
 };
 
@@ -160,21 +182,24 @@ JsonValue original_field(JsonValue original, TypeKind kind, JsonDocument& docume
 
 }  // namespace
 
-Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, std::string& out) {
-  const auto walk_with = [&](std::int64_t room) {
-    MemberWalk walk(room);
+Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, bool prefers_text,
+                std::string& out) {
+  const auto walk_with = [&](FieldCount room, bool maps_text = false) {
+    MemberWalk walk(room, maps_text);
     JsonWriter json(walk.text);
     walk.write(value, find_field(typed.mapping(index), column), column, /*is_member=*/false, json);
     return walk;
   };
-  MemberWalk walk = walk_with(0);
+  MemberWalk walk = walk_with({});
   // Another worker may map a member first, so only the server's mapping decides what is written.
-  for (std::string tried; walk.lacks_room; walk = walk_with(0)) {
+  for (std::string tried; walk.lacks_room; walk = walk_with({})) {
     // A column gets a quarter of the index's fields, and the last quarter is left for new columns.
     const std::int64_t quarter = typed.field_limit(index) / 4;
     const JsonValue mapping = typed.mapping(index);
-    const std::int64_t room = std::min(quarter - count_fields(find_field(mapping, column)), (3 * quarter) - count_fields(mapping));
-    std::string properties = room > 0 ? walk_with(room).new_properties() : "";
+    const JsonValue field = find_field(mapping, column);
+    const FieldCount room{.members = quarter - count_fields(field).members, .fields = (3 * quarter) - count_fields(mapping).fields};
+    const bool has_room = room.members > 0 && room.fields > 0;
+    std::string properties = has_room ? walk_with(room, prefers_text && !has_keyword_member(field)).new_properties() : "";
     if (properties.empty() || properties == tried) break;
     typed.try_to_map(index, properties);
     tried = std::move(properties);
@@ -191,7 +216,7 @@ void JsonMembers::fit(const std::string& index, const std::string& table, std::s
     if (field.kind() != JsonKind::kObject && field.kind() != JsonKind::kArray) continue;
     const std::string name(field.key());
     std::string json;
-    const Fit fit = fit_members(typed_, index, name, field, json);
+    const Fit fit = fit_members(typed_, index, name, field, /*prefers_text=*/false, json);
     if (fit == Fit::kExact) continue;
     changes[name] = std::move(json);
     const TableColumn kept{.name = values::original_column(name)};

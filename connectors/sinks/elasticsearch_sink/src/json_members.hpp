@@ -2,9 +2,9 @@
 // Each member of a JSON column has the type of its first value. What fits therefore depends on the index, which a Storage cannot express.
 // So these functions work on decoded values, just before they enter the index and just after they leave it.
 //
-// A member is a double, boolean, keyword or object. Dots in its name form a path, and dynamic templates do not apply. An integer above 2^53
+// A member is a double, boolean, string or object. Dots in its name form a path, and dynamic templates do not apply. An integer above 2^53
 // does not fit, nor does a member that is nested more than 18 levels deep, or whose name is repeated, has more than 255 bytes, or has
-// nothing before or after a dot. A new member does not fit once its column has a quarter of index.mapping.total_fields.limit (250 fields),
+// nothing before or after a dot. A new member does not fit once its column has a quarter of index.mapping.total_fields.limit (250 members),
 // or the index has three quarters (750).
 //
 // The members of a flat_object or flattened field are compared as text, up to 32,000 bytes of path and value.
@@ -19,9 +19,10 @@
 
 namespace sluice::elasticsearch_sink {
 
-// Maps the new members of a column's value, and appends the value without those that do not fit.
+// Maps the new members of a column's value, and appends the value without those that do not fit. With `prefers_text`, a new
+// string is text with a keyword subfield, unless the column has keywords already.
 [[nodiscard]] values::Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value,
-                                      std::string& out);
+                                      bool prefers_text, std::string& out);
 
 // Does that for the documents of a mirror. Its engine sees only whole values.
 class JsonMembers {

@@ -50,6 +50,7 @@ struct Settings : BulkSettings, GapSettings, tables::TableSettings {
   Mode mode = Mode::kInsert;
   std::string id{};
   std::string time_field{};
+  bool nested_text = false;
   DefaultId default_id = DefaultId::kPosition;
   KeyFormat key_format = KeyFormat::kText;
   OnTombstone on_tombstone = OnTombstone::kAuto;
