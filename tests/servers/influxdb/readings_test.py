@@ -74,6 +74,15 @@ class Readings(unittest.TestCase):
         wait_for(lambda: self.daemon.run("dlq", "list", "clash_sink", "--json")[1].count("two values would get the name") == 3, "three dead letters")
         self.assertEqual(self.query("SELECT * FROM clash"), [{"a_b": 3, "a_b_c": 4}])
 
+    def test_a_type_conflict_names_its_cure(self) -> None:
+        self.deploy("mixed")
+        self.deploy("cured", transforms=[{"type": "cast", "fields": {"t": "number"}, "fallback": {"t": ""}}])
+        self.deliver([{"a": 1, "t": 7.5}], mixed=1, cured=1)
+        self.broker.publish("tele/1", b'{"a": 2, "t": "NULL"}')
+        wait_for(lambda: "fallback" in self.daemon.run("dlq", "list", "mixed_sink", "--json")[1], "the hint")
+        wait_for(lambda: self.daemon.delivered("cured_sink") == 2, "both points")
+        self.assertCountEqual(self.query("SELECT * FROM cured"), [{"a": 1, "t": 7.5}, {"a": 2}])
+
     def test_edition_3_keeps_the_text_and_warns_unless_that_is_chosen(self) -> None:
         self.deploy("older", edition=3)
         self.deploy("chosen", edition=3, nested="json")

@@ -16,6 +16,9 @@ namespace sluice::influxdb_sink {
 namespace {
 
 constexpr const char* kProbeFailed = "http.probe_failed";
+constexpr const char* kTypeConflictHint =
+    R"(a field keeps the type of its first value; add a transform such as )"
+    R"({ type = "cast", fields = { NAME = "number" }, fallback = { NAME = "" } }, which leaves out a value that is no number)";
 // Flattening repeats names, so a small record could fill the memory.
 constexpr std::size_t kFlatBytesMax = std::size_t{32} << 20;
 
@@ -109,9 +112,9 @@ void InfluxdbSink::post(std::string_view lines) {
   if (response.status != 204 && (!is_point_error(response) || response.body == probe_refusal_)) throw_http_error(response);
   if (std::exchange(probe_refusal_, std::nullopt)) context_.clear_condition(kProbeFailed);
   if (response.status == 204) return;
-  throw RecordError("influxdb.rejected",
-                    "the write failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 800),
-                    {.http_status = response.status});
+  throw RecordError(
+      "influxdb.rejected", "the write failed with status " + std::to_string(response.status) + ": " + response.body.substr(0, 800),
+      {.hint = response.body.find("type conflict") != std::string::npos ? kTypeConflictHint : "", .http_status = response.status});
 }
 
 void InfluxdbSink::add_value(std::string_view name, JsonValue value, NumberKind numbers) {
