@@ -117,7 +117,7 @@ class Supervisor {
     std::function<ConnectorLog(const std::string& key)> log_of{};
     std::chrono::milliseconds monitor_every{5'000};      // how often ConnectorMonitor looks at each connector
     std::chrono::milliseconds silent_call_max{300'000};  // see StallLimit
-    DiskBudget* disk_budget = nullptr;  // may be null; outlives the Supervisor
+    DiskBudget* disk_budget = nullptr;                   // may be null; outlives the Supervisor
   };
 
   explicit Supervisor(Options options);

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <fstream>
+#include <tuple>
 
 #include <fmt/format.h>
 #include <boost/algorithm/string/replace.hpp>
@@ -122,7 +123,7 @@ Result<std::filesystem::path> SampleFileReader::place(const SampleFile& sample) 
   std::string name = std::filesystem::path("/" + sample.shown_path).lexically_normal().relative_path().string();
   std::ranges::replace_if(name, [](char c) { return std::string_view("*?[]{}\\").contains(c); }, '_');
   if (name.empty() || name.ends_with('/')) name += "sample";
-  const std::filesystem::path path = directory_ / std::to_string(++placed_) / name;
+  std::filesystem::path path = directory_ / std::to_string(++placed_) / name;
   std::error_code error;
   std::filesystem::create_directories(path.parent_path(), error);
   if (!error && !sample.file.empty()) {
@@ -151,7 +152,7 @@ Result<SampleRecords> SampleFileReader::read(const SampleFile& sample, std::size
     condition.text = collector.as_shown(condition.text);
     if (condition.severity == plugin::Severity::kWarning) collector.records.warnings.push_back(std::move(condition));
   }
-  (void)(*source)->close({});
+  std::ignore = (*source)->close({});
   if (problem) return fail(Errc::kDecode, fmt::format("{}: {}", source_.key, collector.as_shown(*problem)));
   return std::move(collector.records);
 }
