@@ -48,8 +48,9 @@ def main() -> None:
         workload = Workload(daemon, server, receiver, choose_seed())
         prometheus = start_prometheus(stack, daemon.start())
         start = time.monotonic()
-        while (began := time.monotonic()) < start + options.minutes * 60:
-            if workload.round == 2:
+        for number in range(round(options.minutes * 60 / ROUND_SECONDS)):
+            began = time.monotonic()
+            if number == 2:
                 workload.rotate_credentials()
             workload.play_round(healthy=True)
             time.sleep(max(0, began + ROUND_SECONDS - time.monotonic()))

@@ -116,8 +116,9 @@ class Daemon:
         """Has its own state directory, where Sluice remembers jobs by their names."""
         return {"XDG_STATE_HOME": str(self.root / ".state"), **os.environ, **(added or {})}
 
-    def spawn(self, *arguments: Word, wrapper: Sequence[Word] = (), environment: Mapping[str, str] | None = None) -> "subprocess.Popen[bytes]":
-        """Runs `sluice run` in a new session and does not wait."""
+    def spawn(self, *arguments: Word, wrapper: Sequence[Word] = (), environment: Mapping[str, str] | None = None,
+              stderr: int | None = None) -> "subprocess.Popen[bytes]":
+        """Runs `sluice run` in a new session and does not wait. `stderr` is a descriptor that replaces the log file."""
         # Ends the daemon with the test. The kernel sends the signal when the parent thread ends, so only the main thread can use it.
         guard = ["setpriv", "--pdeathsig=KILL"] if threading.current_thread() is threading.main_thread() else []
         if not self.api_socket:
@@ -126,7 +127,7 @@ class Daemon:
             self.log_start = log.tell()
             self.process = subprocess.Popen([*guard, *self.prefix, *wrapper, *self.command_line("run", *arguments)],
                                             cwd=self.cwd, env=self._environment(environment), stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, start_new_session=True)
+                                            stderr=stderr or log, start_new_session=True)
         return self.process
 
     def start(self, *arguments: Word, wrapper: Sequence[Word] = ()) -> Self:

@@ -2,7 +2,6 @@
 """A daemon whose standard error nobody reads keeps working, and stops in time."""
 import os
 import re
-import subprocess
 import threading
 import unittest
 
@@ -31,9 +30,7 @@ class BlockedStderr(unittest.TestCase):
         self.daemon.write("in.log", "".join(f"line {number} {'x' * 1000}\n" for number in range(lines)))
         reading, writing = os.pipe()
         self.pipe = self.enterContext(open(reading, encoding="utf-8"))
-        environment = os.environ | {"XDG_STATE_HOME": str(self.daemon.root / ".state")}
-        self.daemon.process = subprocess.Popen(self.daemon.command_line("run"), cwd=self.daemon.cwd, env=environment, stderr=writing,
-                                               stdin=subprocess.DEVNULL, start_new_session=True)
+        self.daemon.spawn(stderr=writing)
         os.close(writing)
         wait_for(self.daemon.is_ready, "a ready daemon")
         wait_for(lambda: self.daemon.delivered("job_sink") == lines, "every record")

@@ -42,7 +42,7 @@ class Selection(unittest.TestCase):
 
     def test_a_connector_selects_its_checks_and_the_pins(self):
         file = "connectors/sinks/mongodb_sink/src/plugin.cpp"
-        self.assertEqual(suites_after(file), {"connect", "control", "gcc", "mongodb", "upgrade"})
+        self.assertEqual(suites_after(file), {"connect", "control", "gcc", "jobs", "mongodb", "upgrade"})
         self.assertLessEqual({"Matrix.mongodb", "dev: Catalogue.mongodb", "Compat.surface_test"}, names_after(file))
 
     def test_every_connector_has_a_suite_that_runs_it_under_sanitizers(self):

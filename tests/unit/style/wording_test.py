@@ -22,6 +22,7 @@ FOREIGN = {
     "connectors/lib/readers/container_line.cpp": {" stdout "},
     "connectors/sinks/clickhouse_sink/src/mirror_tables.cpp": {"allow_nullable_key "},
     "connectors/sinks/elasticsearch_sink/src/bulk_api.cpp": {"pipeline with id"},
+    "connectors/sinks/influxdb_sink/src/influxdb_sink.cpp": {"type conflict"},
     "connectors/sinks/postgres_sink/src/suspended_objects.cpp": {"foreign key"},
     "connectors/sources/influxdb_source/src/query_api.cpp": {"file limit"},
     "core/base/error_codes.hpp": {"Code = "},

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "retire_action.hpp"
 
-#include <fmt/format.h>
+#include <vector>
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
-#include "connectors/lib/cutover/schema.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -28,9 +28,21 @@ Rows find_idle_slot(Connection& sql, const Context& context, const std::string& 
   return rows;
 }
 
-std::string server_object(std::string_view kind, std::string_view name, std::string_view kept_because = {}) {
-  return fmt::format(R"({{"name":{},"kept":{}}})", cutover::json_of(fmt::format("{} {}", kind, name)),
-                     kept_because.empty() ? "null" : cutover::json_of(kept_because));
+std::string describe_objects(const std::vector<std::string>& names, std::string_view kept_because = {}) {
+  std::string text;
+  JsonWriter json(text);
+  json.begin_object().key("objects").begin_array();
+  for (const std::string& name : names) {
+    json.begin_object().key("name").string(name).key("kept");
+    if (kept_because.empty()) {
+      json.null();
+    } else {
+      json.string(kept_because);
+    }
+    json.end_object();
+  }
+  json.end_array().end_object();
+  return text;
 }
 
 }  // namespace
@@ -38,7 +50,7 @@ std::string server_object(std::string_view kind, std::string_view name, std::str
 std::string retire_slot(Connection& sql, const CdcConfig& config, const Context& context, const ActionRequest& request) {
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
-  if (config.snapshot_only) return R"({"objects":[]})";
+  if (config.snapshot_only) return describe_objects({});
   const std::string stored = base64_decode(arguments["source_state"].text()).value_or("");
   Latest latest;
   const CdcState state = stored.empty() || cdc::OneTimeState::decode(stored) ? CdcState() : CdcState::decode(stored, latest);
@@ -56,21 +68,21 @@ std::string retire_slot(Connection& sql, const CdcConfig& config, const Context&
                                       : !is_own                                ? "the job has no position in it, so it may be another job's"
                                       : slot.number(0, 1) > state.position.lsn ? "another client has read it since the job stopped"
                                                                                : "";
-    if (!obstacle.empty()) return fmt::format(R"({{"objects":[{}]}})", server_object("replication slot", config.slot, obstacle));
+    if (!obstacle.empty()) return describe_objects({"replication slot " + config.slot}, obstacle);
   }
   const bool drops = !arguments["dry_run"].as_bool().value_or(true);
-  std::string objects;
+  std::vector<std::string> objects;
   if (!slot.empty()) {
     if (drops) sql.query("SELECT pg_drop_replication_slot($1)", {config.slot});
-    objects = server_object("replication slot", config.slot);
+    objects.push_back("replication slot " + config.slot);
   }
   // A publication of another name may be the operator's, or be shared with another slot.
   const bool is_generated = state.capture && config.has_generated_slot && config.publication == config.slot;
   if (is_generated && !sql.query("SELECT FROM pg_publication WHERE pubname = $1", {config.publication}).empty()) {
     if (drops) sql.query("DROP PUBLICATION " + quote(config.publication));
-    append_item(objects, server_object("publication", config.publication), ",");
+    objects.push_back("publication " + config.publication);
   }
-  return fmt::format(R"({{"objects":[{}]}})", objects);
+  return describe_objects(objects);
 }
 
 }  // namespace sluice::postgres
