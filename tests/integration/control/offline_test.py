@@ -45,7 +45,7 @@ class OfflineTest(unittest.TestCase):
                 for name in files:
                     if name.endswith((".cpp", ".hpp", ".py")) and "tests" not in path:
                         with open(os.path.join(path, name), encoding="utf-8") as file:
-                            in_source.update(outcome.findall(file.read()))
+                            in_source.update(outcome.findall(re.sub(r"(?m)^//.*", "", file.read())))  # without the headers' examples
         self.assertGreater(len(in_source), 45)
         self.assertEqual(in_source - known, set())
 
