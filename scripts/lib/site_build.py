@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import site_pages
-from site_pages import ROOT, Entry
+from site_pages import ROOT, Entry, Shortcut
 
 REQUIRED = ("docs/**/*.md", "connectors/sources/*/README.md", "connectors/sinks/*/README.md")
 # Material loads Mermaid from a CDN when a page has such a block.
@@ -25,11 +25,18 @@ LISTING = "---\nsearch: {exclude: true}\nhide: [navigation, toc]\n---\n"
 
 def pages_of(entries: list[Entry]) -> Iterator[Path]:
     for entry in entries:
-        yield from [entry] if isinstance(entry, Path) else pages_of(entry[1])
+        if isinstance(entry, Path):
+            yield entry
+        elif not isinstance(entry, Shortcut):
+            yield from pages_of(entry[1])
 
 
-def nav_setting(entries: list[Entry]) -> list[object]:
-    return [str(entry.relative_to(ROOT)) if isinstance(entry, Path) else {entry[0]: nav_setting(entry[1])} for entry in entries]
+def nav_item(entry: Entry) -> object:
+    if isinstance(entry, Path):
+        return str(entry.relative_to(ROOT))
+    if isinstance(entry, Shortcut):
+        return {site_pages.title(entry.page): str(entry.page.relative_to(ROOT).with_suffix(".html"))}
+    return {entry[0]: [nav_item(child) for child in entry[1]]}
 
 
 def copy_pages(listed: list[Path], directory: Path) -> None:
@@ -57,7 +64,7 @@ def run_mkdocs(tools: Path, navigation: list[Entry], output: Path) -> bool:
         pages, config = Path(scratch, "pages"), Path(scratch, "mkdocs.yml")
         copy_pages(list(pages_of(navigation)), pages)
         copy_assets(tools, pages / "assets")
-        settings = {"INHERIT": str(ROOT / "scripts/site/mkdocs.yml"), "docs_dir": str(pages), "nav": nav_setting(navigation)}
+        settings = {"INHERIT": str(ROOT / "scripts/site/mkdocs.yml"), "docs_dir": str(pages), "nav": [nav_item(tab) for tab in navigation]}
         config.write_text(json.dumps(settings, ensure_ascii=False), encoding="utf-8")
         done = subprocess.run([tools / "venv/bin/mkdocs", "build", "--config-file", config, "--site-dir", output],
                               env=os.environ | {"NO_MKDOCS_2_WARNING": "1"}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -2,6 +2,7 @@
 """Reads the repository's Markdown: its links, the site's navigation, and each page in the dialect that MkDocs expects."""
 import re
 from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -21,8 +22,16 @@ CODE = re.compile(r"`[^`\n]*`")
 TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
 BLOCK_AFTER_TEXT = re.compile(r"^((?![-*] |\d+\. |[ |>]).+\n)(?=[-*] |1\. |\|)", re.MULTILINE)
 
-# A page, or a titled section.
-Entry = Path | tuple[str, list["Entry"]]
+
+@dataclass(frozen=True)
+class Shortcut:
+    """A menu item for a page that belongs to another tab. MkDocs gives each page only one place."""
+
+    page: Path
+
+
+# A page, a shortcut, or a titled section.
+Entry = Path | Shortcut | tuple[str, list["Entry"]]
 
 
 def edit_prose(text: str, edit: Callable[[str], str]) -> str:
@@ -88,7 +97,9 @@ def navigation() -> list[Entry]:
     def folder(index: Path) -> list[Entry]:
         entries: list[Entry] = [index]
         for heading, pages in sections(index):
-            own: list[Entry] = [*take([page for page in pages if page.is_relative_to(index.parent) and page not in listed])]
+            below = [page for page in dict.fromkeys(pages) if page.is_relative_to(index.parent)]
+            new = take([page for page in below if page not in listed])
+            own: list[Entry] = [page if page in new else Shortcut(page) for page in below if page in new or page in posts]
             entries += [(heading, own)] if heading and own else own
         return entries
 
@@ -103,7 +114,7 @@ def navigation() -> list[Entry]:
                 entries.append((title(page), folder(page)))
         return entries
 
-    # A post that the index recommends stays among the other posts, unless a tab consists of such posts.
+    # A post that the index recommends stays among the other posts. If a tab consists of such posts, the blog has shortcuts to them.
     posts = {page for page in listed if page.name != "README.md" and page.with_name("README.md") in listed}
     listed -= posts - {page for _, pages in tabs if posts.issuperset(pages) for page in pages}
     return [("Overview", [HOME]), ("Contents", [INDEX]), *((heading, tab(take([page for page in pages if page in listed]))) for heading, pages in tabs)]

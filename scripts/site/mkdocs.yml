@@ -47,3 +47,5 @@ validation:
   absolute_links: warn
   anchors: warn
   unrecognized_links: warn
+  # The navigation is made from existing files, but MkDocs takes a shortcut's address for a missing one.
+  nav: {not_found: info}

@@ -48,10 +48,13 @@ class Site(unittest.TestCase):
         self.assertIn("<td><code>a|b</code></td>", self.page("docs/guide.html"))
         self.assertIn("answer", self.page("job.toml.html"))
 
-    def test_a_tab_of_posts_takes_them_out_of_the_blog(self):
+    def test_the_blog_also_lists_the_posts_of_another_tab(self):
         done = self.build({"docs/README.md": "# Manual\n\n## Tutorials\n\n[A](posts/a.md)\n\n## Start\n\n[Guide](guide.md)\n\n## Blog\n\n[Posts](posts/README.md)\n"})
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(re.search(r'<link rel="next" href="(.*?)"', self.page("docs/posts/a.html"))[1], "../guide.html")
+        blog = self.page("docs/posts/index.html").split("md-nav__item--active", 1)[1].split("</nav>", 1)[0]
+        menu = re.findall(r'<a href="([^"]*)" class="md-nav__link ?">\s*<span class="md-ellipsis">\s*(Post \w)', blog)
+        self.assertEqual(menu, [("b.html", "Post B"), ("a.html", "Post A")])
 
     def test_the_sidebar_names_the_first_connector_of_a_section(self):
         done = self.build({"docs/README.md": PAGES["docs/README.md"] + "\n## Connectors\n\n[All](../connectors/README.md)\n",
