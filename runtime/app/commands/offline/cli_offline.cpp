@@ -25,7 +25,8 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
                                   [&copy](const Console& console) { return run_copy(console, copy); });
   command
       ->add_option("SOURCE", copy.source,
-                   "A file, glob or directory, - for standard input, or a postgres://, mysql://, s3:// or http(s):// URL")
+                   "A file, glob, directory or SQLite database, - for standard input, or a URL such as postgres://, mysql://, mongodb://, "
+                   "elasticsearch://, kafka://, s3:// or https://")
       ->required();
   command
       ->add_option(
