@@ -2,21 +2,7 @@
 """The table properties that select the write mode and the maintenance.
 
 Each feature needs a property of Sluice's own, because a table's owner may have set Iceberg's properties for another engine.
-
-sluice.delete-files.enabled (true in new tables, unset in `append` mode): updates write position delete files. Without it, with write.delete.mode =
-copy-on-write or with a column _pos, they rewrite data files.
-
-sluice.compaction.enabled (true in new tables): the sink merges eight or more similar files, up to 128 MiB (32 MiB for copy-on-write) or
-write.target-file-size-bytes. It rewrites a file once 30 % of its rows are deleted. One compaction reads about 128 MiB.
-
-sluice.expiry.enabled (true in new tables): the sink expires snapshots and deletes their files in the table's directories. It waits until a tenth are
-due, and honours gc.enabled and the retention of tags and branches. It keeps the history since each connector's last commit, so remove the property
-sluice.checkpoint.KEY of a connector that is gone.
-
-history.expire.max-snapshot-age-ms (60000 in new tables, otherwise five days) is the age at which a snapshot expires. Whatever their age, each branch
-keeps history.expire.min-snapshots-to-keep (100) snapshots. The catalog keeps write.metadata.previous-versions-max (10) metadata files.
-
-In S3 Tables, the sink leaves compaction and expiry to AWS, whose expiry pauses while the branch sluice_reload exists.
+The connector's README describes the properties.
 """
 from collections.abc import Mapping
 
