@@ -28,6 +28,9 @@ constexpr auto kStatusHints = std::to_array<StatusHint>({
     {415, "check that the server accepts the Content-Type and the compression"},
     {421, "the server does not serve this host name: check the host in the URL"},
     {426, "the server requires another protocol: try an https:// URL"},
+    {495, "the server rejected the client certificate: renew it, or check that the server trusts its CA"},
+    {496, "the server requires a client certificate: set tls.cert_file and tls.key_file"},
+    {497, "the port requires TLS: use an https:// URL"},
     {502, "a gateway cannot reach the service: check that the service is running"},
     {503, "the service is down or overloaded: check its health"},
     {504, "a gateway timed out waiting for the service: check its health"},
@@ -65,7 +68,17 @@ std::string_view first_html_text(std::string_view html) {
   return html.substr(0, html.find_last_not_of(" \t") + 1);
 }
 
-Outcome outcome_of_answer(const HttpResult& result, Verdict verdict) {
+// nginx sends its TLS errors 495 to 497 with status 400, which would blame the record. Only the page's title tells them apart.
+int effective_status(const HttpResult& result) {
+  if (result.status != 400) return result.status;
+  const std::string title = detail::body_excerpt(result.body, kBodyInTextBytes);
+  if (title == "400 The SSL certificate error") return 495;
+  if (title == "400 No required SSL certificate was sent") return 496;
+  if (title == "400 The plain HTTP request was sent to HTTPS port") return 497;
+  return result.status;
+}
+
+Outcome outcome_of_answer(const HttpResult& result, int status, Verdict verdict) {
   Outcome outcome;
   outcome.outcome_class = verdict.outcome_class;
   outcome.scope = verdict.scope;
@@ -73,8 +86,8 @@ Outcome outcome_of_answer(const HttpResult& result, Verdict verdict) {
   outcome.text = "the server answered " + std::to_string(result.status);
   if (const std::string excerpt = detail::body_excerpt(result.body, kBodyInTextBytes); !excerpt.empty()) outcome.text += ": " + excerpt;
   const bool is_rate_limit = result.status == 403 && result.retry_after.count() > 0;
-  outcome.hint = is_rate_limit ? "the server limits the rate of requests: if this lasts, send fewer" : hint_of(result.status);
-  outcome.http_status = result.status;
+  outcome.hint = is_rate_limit ? "the server limits the rate of requests: if this lasts, send fewer" : hint_of(status);
+  outcome.http_status = status;
   outcome.retry_after = result.retry_after;
   return outcome;
 }
@@ -103,8 +116,9 @@ std::string detail::body_excerpt(std::string_view body, std::size_t bytes_max) {
 std::optional<Outcome> http_outcome(const HttpResult& result, bool idempotent) {
   switch (result.end) {
     case HttpEnd::kAnswered: {
-      const auto verdict = classify_http_status(result.status);
-      return verdict ? std::optional(outcome_of_answer(result, *verdict)) : std::nullopt;
+      const int status = effective_status(result);
+      const auto verdict = classify_http_status(status);
+      return verdict ? std::optional(outcome_of_answer(result, status, *verdict)) : std::nullopt;
     }
     case HttpEnd::kNotSent:
       return outcome_of_failure(result, TransportFailure::kNotSent, idempotent);

@@ -13,7 +13,12 @@ from ._error_types import RETRY_AFTER_LIMIT, ConnectorError, SluiceError
 _BODY_BYTES_READ = 64 << 10
 _HTML = re.compile(r"\s*<(!doctype html|html)", re.IGNORECASE)
 _MARKUP = re.compile(r"\s*(?:<!--.*?-->|<(script|style).*?</\1[^>]*>|<[^>]*>)", re.IGNORECASE | re.DOTALL)
-_CONNECTOR_STATUSES = (401, 402, 403, 404, 405, 407, 410, 421, 426)
+_CONNECTOR_STATUSES = (401, 402, 403, 404, 405, 407, 410, 421, 426, 495, 496, 497)
+_NGINX_TLS_ERRORS = {
+    "400 The SSL certificate error": 495,
+    "400 No required SSL certificate was sent": 496,
+    "400 The plain HTTP request was sent to HTTPS port": 497,
+}
 _HINTS = {
     400: "the server rejected the record: compare its payload with the format that the server expects",
     401: "check the credentials in the configuration",
@@ -27,6 +32,9 @@ _HINTS = {
     415: "check that the server accepts the Content-Type and the compression",
     421: "the server does not serve this host name: check the host in the URL",
     426: "the server requires another protocol: try an https:// URL",
+    495: "the server rejected the client certificate: renew it, or check that the server trusts its CA",
+    496: "the server requires a client certificate: set tls.cert_file and tls.key_file",
+    497: "the port requires TLS: use an https:// URL",
     502: "a gateway cannot reach the service: check that the service is running",
     503: "the service is down or overloaded: check its health",
     504: "a gateway timed out waiting for the service: check its health",
@@ -67,11 +75,15 @@ def parse_retry_after(header: str | None) -> float | None:
 
 
 def status_error(status: int, body: bytes, retry_after: float | None, kind: type[SluiceError] = ConnectorError) -> SluiceError:
+    excerpt = body_excerpt(body)
+    text = f"the server answered {status}" + (f": {excerpt}" if excerpt else "")
+    # nginx sends its TLS errors with status 400, which would blame the record.
+    if status == 400 and excerpt in _NGINX_TLS_ERRORS:
+        status, kind = _NGINX_TLS_ERRORS[excerpt], ConnectorError
     hint = "redirects are not followed: configure the URL that the server redirects to" if status // 100 == 3 else _HINTS.get(status, "")
     if status == 403 and retry_after:
         hint = "the server limits the rate of requests: if this lasts, send fewer, for example with max_requests_per_second"
-    excerpt = body_excerpt(body)
-    return kind("http.status", f"the server answered {status}" + (f": {excerpt}" if excerpt else ""), http_status=status, retry_after=retry_after,
+    return kind("http.status", text, http_status=status, retry_after=retry_after,
                 hint="" if is_record_status(status) and kind is ConnectorError else hint)
 
 

@@ -50,6 +50,9 @@ std::optional<Verdict> classify_http_status(int status) {
     case 410:
     case 421:
     case 426:
+    case 495:
+    case 496:
+    case 497:
       return kTryConnectorAgain;
     default:
       break;

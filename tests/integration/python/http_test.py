@@ -319,6 +319,16 @@ class OtherClients(WithApi):
                     self.assertRaises(sluice.ConnectorError, driver.write, records)
                     self.assertEqual(driver.dead_letters, [])
 
+    def test_a_tls_error_of_nginx_blames_no_record(self):
+        api = sluice.HttpApi(sluice.HttpApiSettings.parse({"url": self.url}), TestContext())
+        for code, title in ((495, "The SSL certificate error"), (496, "No required SSL certificate was sent"),
+                            (497, "The plain HTTP request was sent to HTTPS port")):
+            for reply in (400, f"<html>\r\n<head><title>400 {title}</title></head>".encode(), {}), (code, b"", {}):
+                self.script = lambda *_, reply=reply: reply
+                with self.assertRaises(sluice.ConnectorError) as raised:
+                    api.post_json("", {})
+                self.assertEqual(raised.exception.http_status, code)
+
 
 if __name__ == "__main__":
     main()

@@ -275,6 +275,24 @@ TEST_F(HttpClientTest, AnswersCarryTheStatusTheBodyAndAHint) {
   EXPECT_NE(outcome->hint.find("credentials"), std::string::npos);
 }
 
+TEST(HttpOutcome, ATlsErrorOfNginxBlamesNoRecord) {
+  const auto response = [](int status, const std::string& title) {
+    HttpResult result;
+    result.end = HttpEnd::kAnswered;
+    result.status = status;
+    result.body = "<html>\r\n<head><title>" + title + "</title></head>\r\n<body>\r\n<center><h1>400 Bad Request</h1></center>";
+    return result;
+  };
+  for (const auto& [code, title] : {std::pair(495, "400 The SSL certificate error"),
+                                    {496, "400 No required SSL certificate was sent"},
+                                    {497, "400 The plain HTTP request was sent to HTTPS port"}}) {
+    EXPECT_EQ(verdict_of(response(400, title)), kNobodyToBlame) << title;
+    EXPECT_EQ(http_outcome(response(400, title), true).value_or(Outcome{}).http_status, code);
+    EXPECT_EQ(verdict_of(response(code, "Error")), kNobodyToBlame) << code;
+  }
+  EXPECT_EQ(verdict_of(response(400, "400 Bad Request")), (Verdict{OutcomeClass::kPermanent, OutcomeScope::kRecord}));
+}
+
 TEST(HttpOutcome, AnHtmlPageIsReducedToItsTitleOrFirstText) {
   const auto text_of = [](std::string body) {
     HttpResult result;

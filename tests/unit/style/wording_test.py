@@ -30,6 +30,8 @@ FOREIGN = {
     "runtime/app/commands/copy/input_files.cpp": {"<!doctype html"},
     "runtime/modules/connect/translation/read.cpp": {"export "},
     "runtime/pipeline/not_running.hpp": {"is not running"},  # from a node of an earlier release
+    "sdk/src/http_outcome.cpp": {"400 The SSL certificate error", "400 No required SSL certificate was sent",
+                                 "400 The plain HTTP request was sent to HTTPS port"},
 }
 
 
