@@ -205,6 +205,20 @@ class Slots(MirrorTest):
         self.assertEqual((self.server_objects(), self.topics()), ([], set()))
         self.assertEqual(self.server.sql("copy", "SELECT id FROM orders"), "1")
 
+    def test_a_job_that_is_removed_while_it_waits_for_its_slot_leaves_none(self):
+        self.server.settings["max_prepared_transactions"] = "1"
+        self.server.restart()
+        self.server.sql("shop", "BEGIN; INSERT INTO orders VALUES (2); PREPARE TRANSACTION 'long'")
+        source = job_section("source", "postgres_cdc_source", connection=self.server.uri("shop"))
+        self.daemon.deploy("shop", "edition = 4\n" + source + job_section("sink", "null_sink"))
+        self.daemon.start()
+        wait_for(lambda: self.server_objects() == ["sluice_shop"] * 2, "the creation of the slot")
+        self.remove("shop")
+        wait_for(lambda: self.server_objects() == ["sluice_shop"], "the server to abandon the slot")
+        self.daemon.cli("retire", "shop", "--yes")
+        self.server.sql("shop", "COMMIT PREPARED 'long'")
+        self.assertEqual((self.server.sql("shop", "SELECT slot_name FROM pg_replication_slots"), self.removed()), ("", []))
+
     def test_an_address_in_a_secret_file_survives_a_restart(self):
         self.daemon.write("address", self.server.uri("shop"))
         self.start(f"${{file:{self.daemon.root}/address}}")

@@ -15,6 +15,9 @@ constexpr int kFailoverSlotsVersion = 170000;
 constexpr std::string_view kSlotClaim = "slot_claim";
 // What --fresh stores there when it discards a state that has no claim yet.
 constexpr std::string_view kDiscardedStateClaim = "claim of a discarded state";
+// Without this, the server creates the slot even after the connector has stopped. Not every server has the setting.
+constexpr const char* kAbortWithoutClient =
+    "SELECT set_config(name, '1s', false) FROM pg_settings WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'";
 
 [[noreturn]] void throw_server_setup(std::string text, std::string hint) {
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
@@ -173,6 +176,7 @@ std::uint64_t Slot::ensure() {
   if (confirmed) require_available();
   store_claim(claim());
   if (confirmed) return *confirmed;
+  sql_.query(kAbortWithoutClient);
   context_.set_condition({.code = "postgres.snapshot",
                           .severity = Severity::kInfo,
                           .text = standby_ ? "waiting for the primary to log its open transactions, to create the slot on the standby"
