@@ -79,7 +79,9 @@ Result<void> Event::store_metadata(Output& output, Arena& arena) const {
     } else if (name == "timestamp") {
       const auto time = item.to_int64();
       if (!time) return fail(Errc::kDecode, "$timestamp must be an integer in microseconds; set it with a timestamp transform");
-      if (output.record.origin_timestamp.value() != 0 || *time != read_at.value()) output.record.origin_timestamp = TimestampUs(*time);
+      // A stored 0 means that the time is unknown, so the epoch itself is stored one microsecond late.
+      if (output.record.origin_timestamp.value() != 0 || *time != read_at.value())
+        output.record.origin_timestamp = TimestampUs(*time != 0 ? *time : 1);
     } else if (name == "topic" && item.text() != source_topic) {
       SLUICE_CHECK(check_topic(item.text()));
       output.topic = item.text();

@@ -98,6 +98,12 @@ class RecordTime(unittest.TestCase):
         self.assertEqual(self.point_times(written), [-10**6])
         self.assertIn("1 dead letter(s) with influxdb.rejected, such as: the record's time is outside", self.daemon.log())
 
+    def test_the_epoch_is_not_taken_for_an_unknown_time(self) -> None:
+        points, written = self.influxdb()
+        self.job(ndjson([{"id": 1, "at": "1970-01-01T00:00:00Z"}]), points, self.lake())
+        self.drain("--strict")
+        self.assertEqual((self.point_times(written), self.filed()), ([0], [(1, "1970-01-01")]))
+
     def test_edition_3_keeps_the_time_of_arrival_and_warns(self) -> None:
         (points, written), text = self.influxdb(), ndjson([{"id": 1, "at": OLD.isoformat()}])
         self.job(text, self.lake(), points, edition=3)
