@@ -19,12 +19,14 @@ import urllib.error
 import urllib.request
 
 from tests.crash.world import CrashDaemon
+from tests.integration.storage.storage_fixture import pause
 from tests.support.waiting import wait_for
 
 FILE_SYSTEM_BYTES = 96 << 20
 BALLAST_BYTES = 50 << 20
 LOW_BYTES = 3 << 20  # too little for records, and enough for offsets
 LINES = 30_000
+FIRST_LINES = 1000
 LINE_BYTES = 1000
 
 
@@ -51,6 +53,11 @@ def filler(seed, stored_bytes):
 
 def line(number):
     return f"{number}:{filler(number, LINE_BYTES + 100)}"
+
+
+def append_lines(root, numbers):
+    with open(os.path.join(root, "in.log"), "a", encoding="ascii") as file:
+        file.writelines(line(number) + "\n" for number in numbers)
 
 
 def delivered(root):
@@ -152,9 +159,7 @@ def run(build, root):
         ballast = os.path.join(disk, "ballast")
         with open(ballast, "wb") as file:
             file.write(bytes(BALLAST_BYTES))
-        with open(os.path.join(root, "in.log"), "w", encoding="ascii") as file:
-            for number in range(LINES):
-                file.write(line(number) + "\n")
+        append_lines(root, range(FIRST_LINES))
         os.mkdir(os.path.join(root, "out"))
         daemon.write("sluice.toml", f"""data_dir = "{disk}/data"
 connectors_dir = "connectors.d"
@@ -166,7 +171,11 @@ path = ["{os.path.abspath(build)}/plugins"]
         os.symlink(os.path.join(disk, "data"), os.path.join(root, "data"))
         configure(daemon, root)
         daemon.start()
-        wait_for(lambda: told(daemon, "pipeline.disk_budget") and delivered(root), "a paused source and a delivered line", 120)
+        wait_for(lambda: len(delivered(root)) == FIRST_LINES, "the first lines", 60)
+        # If the sink kept up, the daemon would free the delivered records and have no need to pause the source.
+        pause(daemon, "file_out")
+        append_lines(root, range(FIRST_LINES, LINES))
+        wait_for(lambda: told(daemon, "pipeline.disk_budget"), "a paused source", 120)
         with open(ballast, "ab") as file:
             file.write(bytes(max(shutil.disk_usage(disk).free - LOW_BYTES, 0)))
         wait_for(lambda: told(daemon, "log.storage_full"), "log.storage_full in the daemon's log", 120)
@@ -177,6 +186,7 @@ path = ["{os.path.abspath(build)}/plugins"]
         if not 0 < before < LINES:
             raise AssertionError(f"{before} of {LINES} lines before the disk was full")
 
+        daemon.post("connectors/file_out/resume")
         daemon.kill()
         daemon.start()
         # The log of the partition has no room for the sink's claim of it either: until there is some, the sink may be at its next attempt.

@@ -90,6 +90,7 @@ class Connectors(ClusterTest):
             node.deploy("out", connector("out", "http_sink", "s/t", config=f'url = "{server.url}"\ntoken = "${{file:{node.root}/token}}"'))
         self.cluster.form()
         owner = self.cluster.owner("out")
+        eventually(lambda: owner.serving(["out"]), "the sink, which creates its topic")
         owner.produce("s/t", ["{}"])
         eventually(lambda: owner.delivered("out") == 1, "the first delivery")
         accepted[:] = ["Bearer second-token-222"]
