@@ -173,7 +173,9 @@ Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plug
   const std::int64_t* const edition = written != nullptr ? written->get<std::int64_t>() : nullptr;
   const bool enforces = edition != nullptr && *edition >= kSafeguardsEdition;
 
-  const Severity of_placeholders = edition != nullptr && *edition >= kStrictNamesEdition ? Severity::kError : Severity::kWarning;
+  // Only a job file is refused. `sluice copy` writes connector files, whose names are paths and tables that may contain braces.
+  const bool is_strict = edition != nullptr && *edition >= kStrictNamesEdition && !connector.origin.job_table.empty();
+  const Severity of_placeholders = is_strict ? Severity::kError : Severity::kWarning;
   check_placeholders(plugin, declaration, as_settings_table(json::value(written_json)),
                      {.severity = of_placeholders, .origin = connector.origin, .message = {}}, findings);
 

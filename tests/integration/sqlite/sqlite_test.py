@@ -61,7 +61,7 @@ class Files(SqliteCase):
     def test_the_extension_or_the_content_selects_sqlite(self):
         self.write("t.csv", "id,v\n1,a\n")
         self.script("CREATE TABLE other (a)", "data")
-        for name in "a.sqlite", "${b}?.SQLITE3", "data":
+        for name in "a.sqlite", "${b}?.SQLITE3", "{c}.db", "data":
             self.copy("t.csv", name)
             self.assertEqual(self.query("SELECT * FROM t", name), [(1, "a")])
         (self.root / "lake.db").mkdir()
