@@ -30,8 +30,7 @@ class SinkTemplate final : public sluice::ChunkedSink {
     for (const sluice::Record& record : records) {
       // The id is the same in every attempt, so the API can ignore a repeat. To replace rows, use sluice::key_id(record).
       json.begin_object().key("id").string(sluice::dedup_uuid(batch, record));
-      // The event's time keeps a backlog on its own day.
-      json.key("time_us").number(record.event_time_us()).key("data").payload(record).end_object();
+      json.key("time_us").number(record.event_time_us()).key("data").payload(record).end_object();  // a backlog keeps its own time
     }
     json.end_array();
     api_.post("/events", events);
