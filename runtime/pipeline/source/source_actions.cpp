@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/health/resource_report.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 
@@ -17,7 +18,8 @@ void SourceWorker::run_action(std::string_view why_no_poll) {
   if (ahead_ || unstored_action_) return;
   const auto action = actions_.begin_next();
   if (!action) return;
-  prompt_polls_until_ = now() + kPromptPollsAfterAction;
+  // No further action follows a periodic check, and short polls would keep an idle source busy.
+  if (action->call().name != kCheckResourcesAction) prompt_polls_until_ = now() + kPromptPollsAfterAction;
   const plugin::ActionDescriptor* const known = descriptor_.action(action->call().name);
   const bool changes_data = known != nullptr && known->changes_data;
   if (changes_data && !why_no_poll.empty()) {

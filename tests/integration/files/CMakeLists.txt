@@ -3,5 +3,9 @@
 file(GLOB file_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(file IN LISTS file_tests)
   get_filename_component(name ${file} NAME_WE)
-  sluice_python_test(Files.${name} ${file} PYTHON /usr/bin/python3)  # only Debian's interpreter finds python3-avro
+  set(wrapper "")
+  if(name STREQUAL "pause_test")
+    set(wrapper WRAPPER unshare --map-root-user --mount)
+  endif()
+  sluice_python_test(Files.${name} ${file} PYTHON /usr/bin/python3 ${wrapper})  # only Debian's interpreter finds python3-avro
 endforeach()

@@ -38,7 +38,21 @@ void DirectoryWatch::unwatch(const std::string& directory) {
   const auto watch = watches_.find(directory);
   if (watch == watches_.end()) return;
   ::inotify_rm_watch(events_.get(), watch->second);
+  missed_.erase(watch->second);
   watches_.erase(watch);
+}
+
+std::vector<std::string> DirectoryWatch::missed_files(const std::string& directory) const {
+  std::vector<std::string> paths;
+  const auto watch = watches_.find(directory);
+  const auto missed = watch == watches_.end() ? missed_.end() : missed_.find(watch->second);
+  if (missed == missed_.end()) return paths;
+  for (const std::string& name : missed->second.names()) paths.push_back(real_path(directory) + '/' + name);
+  return paths;
+}
+
+void DirectoryWatch::forget_events(const std::string& directory) {
+  if (const auto watch = watches_.find(directory); watch != watches_.end()) missed_.erase(watch->second);
 }
 
 bool DirectoryWatch::take_events() {
@@ -52,6 +66,13 @@ bool DirectoryWatch::take_events() {
       inotify_event event{};
       std::memcpy(&event, buffer.data() + at, sizeof(event));
       names_changed = names_changed || (event.mask & (kNameEvents | kLostEvents)) != 0;
+      if ((event.mask & IN_Q_OVERFLOW) != 0) {
+        for (auto& [id, missed] : missed_) missed.on_event(event.mask, 0, "");
+      } else if ((event.mask & IN_IGNORED) != 0) {
+        missed_.erase(event.wd);
+      } else if (event.len > 0 && ((event.mask & IN_CREATE) != 0 || missed_.contains(event.wd))) {
+        missed_[event.wd].on_event(event.mask, event.cookie, buffer.data() + at + sizeof(event));
+      }
       at += sizeof(event) + event.len;
     }
   }

@@ -5,13 +5,15 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "posix.hpp"
+#include "rotation/missed_files.hpp"
 
 namespace sluice::file_source {
 
-// Wakes a waiting poll when something happens in the watched directories. It says "look again", never what happened: whoever waits also
-// looks from time to time, because inotify can run out of watches, lose events and is silent on network file systems. Worker only, except
+// Wakes a waiting poll when something happens in the watched directories. The caller also
+// scans from time to time, because inotify can run out of watches, lose events and is silent on network file systems. Worker only, except
 // interrupt().
 class DirectoryWatch {
  public:
@@ -22,6 +24,9 @@ class DirectoryWatch {
   void unwatch(const std::string& directory);
   // Takes what happened so far; true if names changed (created, moved, deleted, or events were lost).
   [[nodiscard]] bool take_events();
+  // The real paths of the files that were created, written and deleted in the directory, by the events taken since forget_events().
+  [[nodiscard]] std::vector<std::string> missed_files(const std::string& directory) const;
+  void forget_events(const std::string& directory);
   // Returns when something happened, was interrupted, or after that time.
   void wait(std::uint64_t timeout_ns) const;
   // [any-thread] Ends this and every later wait.
@@ -32,6 +37,7 @@ class DirectoryWatch {
   int start_error_ = 0;  // why events_ is not open
   FileHandle interrupted_;
   std::map<std::string, int> watches_;
+  std::map<int, MissedFiles> missed_;  // by watch
 };
 
 }  // namespace sluice::file_source

@@ -9,6 +9,8 @@ namespace {
 
 // Also without a sign from inotify.
 constexpr std::uint64_t kLookIntervalNs = 1'000'000'000;
+// A source that is polled never delays a scan for so long.
+constexpr std::uint64_t kLateLookNs = 3'000'000'000;
 // A rescan costs time per file, and a busy directory can ask for one after every batch.
 constexpr std::uint64_t kLookPausePer100FilesNs = 10'000'000;
 // Every batch stores the positions of all files. Unless there is a backlog, a large state is stored less often.
@@ -20,22 +22,39 @@ constexpr int kOverrunRounds = 3;
 }  // namespace
 
 FileReader::FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch,
-                       BlockWriter& blocks)
+                       BlockWriter& blocks, std::set<FileReader*>& readers)
     : folder_(std::move(folder)),
       context_(context),
       watch_(watch),
+      readers_(readers),
       files_(std::move(options), positions, context),
       batches_(files_, blocks, context) {
   watch_.set_finished(folder_, false);
-  look_for_files();
+  look_for_files(FileSet::Occasion::kOnTime);
+  readers_.insert(this);
 }
 
 FileReader::~FileReader() {
+  readers_.erase(this);
+  for (const std::string& path : watch_.missed_files(folder_)) files_.report_missed(path);
+  files_.report_abandoned();
   watch_.forget(folder_);
 }
 
-void FileReader::look_for_files() {
-  const FileSet::Rescan rescan = files_.rescan(now());
+bool FileReader::is_late() const {
+  return context_.monotonic_ns() >= earliest_look_ns_ + kLateLookNs;
+}
+
+void FileReader::look_if_paused() {
+  if (!is_late() || batches_.has_batches_in_flight()) return;
+  look_for_files(FileSet::Occasion::kPaused);
+  next_look_ns_ = earliest_look_ns_;
+}
+
+void FileReader::look_for_files(FileSet::Occasion occasion) {
+  for (const std::string& path : watch_.missed_files(folder_)) files_.report_missed(path);
+  const FileSet::Rescan rescan = files_.rescan(now(), occasion);
+  was_paused_ = occasion == FileSet::Occasion::kPaused;
   must_save_ = must_save_ || rescan.must_save;
   const std::uint64_t now_ns = context_.monotonic_ns();
   earliest_look_ns_ = now_ns + files_.files().size() / 100 * kLookPausePer100FilesNs;
@@ -79,7 +98,7 @@ bool FileReader::poll_once(const PollRequest& request, SourceWriter& writer, boo
       watch_.skip_next_wait();
       return true;
     }
-    look_for_files();
+    look_for_files(was_paused_ || is_late() ? FileSet::Occasion::kLate : FileSet::Occasion::kOnTime);
   }
   const Now time = now();
   if (time.monotonic_ns < next_batch_ns_) {

@@ -49,7 +49,7 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
   for (const auto& [family, time] : state.watermarks) watched_families_.insert(family);
 }
 
-FileSet::Rescan FileSet::rescan(const Now& now) {
+FileSet::Rescan FileSet::scan(const Now& now, Occasion occasion) {
   scan_ = {.now = now, .listing = patterns_.list(), .result = {.must_save = options_.start_at_end}};
   if (options_.all != nullptr) leave_to_others();
   for (auto it = files_.begin(); it != files_.end();) update(TrackedFilePtr(it++->second));
@@ -65,6 +65,9 @@ FileSet::Rescan FileSet::rescan(const Now& now) {
   if (scan_.old_files > 0)
     context_.log(LogLevel::kInfo, fmt::format("`ignore_older` skips the present content of {} file(s)", scan_.old_files));
 
+  for (const TrackedFilePtr& file : scan_.added) {
+    if (occasion == Occasion::kPaused && file->state() != TrackedFile::State::kRetired) held_.try_emplace(file->position().id);
+  }
   order_generations();
   order_by_plan();
   collect_conditions();
@@ -128,6 +131,7 @@ void FileSet::remove(const TrackedFilePtr& file, bool missing) {
   FilePosition position = file->position();
   files_.erase(position.id);
   sink_outputs_.erase(position.id);
+  if (held_.erase(position.id) > 0 && file->has_undelivered_data()) unordered_families_.insert(position.family);
   families_[position.family].erase(position.id);
   if (families_[position.family].empty()) {
     families_.erase(position.family);
@@ -363,6 +367,8 @@ bool FileSet::admit(FoundFile& file, Accept accept, std::uint64_t new_serial) {
   std::optional<FilePosition> position = history_.take_own(file, scan_.listing.devices);
   if (!position && accept == Accept::kOwnPosition) return false;
   FilePosition fresh{.serial = new_serial, .family = file.name.family, .was_active = !file.name.numbered};
+  if (const auto heir = inherited_serials_.find(file.status.id); heir != inherited_serials_.end() && heir->second.first == file.status)
+    fresh.serial = heir->second.second;
   if (!position && options_.start_at_end) {
     fresh.point = file.content.is_compressed() ? file.compressed_end : last_record_end(file.content, options_.tail.scan);
   } else if (!position && (file.name.rotated || file.content.is_compressed())) {
@@ -446,6 +452,7 @@ bool FileSet::copies_tracked_file(FoundFile& file, const Point& end) {
       remove(original, /*missing=*/true);
       scan_.result.incomplete = true;
     } else if (is_copy) {
+      if (const auto held = held_.find(original->position().id); held != held_.end()) held->second = {file.status, end.offset};
       // Without a fingerprint, a truncation of the original would go unnoticed. The next scan compares again.
       if (original->position().point.offset > 0) copies_.add_copy(file.status, original);
       return true;
@@ -467,11 +474,10 @@ void FileSet::track(FoundFile& file, FilePosition position) {
 }
 
 void FileSet::order_generations() {
-  std::set<std::uint32_t> ordered;
-  for (const TrackedFilePtr& file : scan_.added) {
-    const std::uint32_t family = file->position().family;
+  for (const TrackedFilePtr& file : scan_.added) unordered_families_.insert(file->position().family);
+  for (const std::uint32_t family : std::exchange(unordered_families_, {})) {
     const bool is_log = active_families_.contains(family) || watermarks_.times().contains(family);
-    if (!is_log || !families_.contains(family) || !ordered.insert(family).second) continue;
+    if (!is_log || !families_.contains(family)) continue;
     std::map<std::pair<bool, std::uint64_t>, TrackedFilePtr> generations;
     for (const auto& [id, member] : families_.at(family)) {
       generations.emplace(std::pair(!member->is_rotated() && !member->name().rotated, member->position().serial), member);

@@ -45,10 +45,20 @@ class FileSet {
     bool incomplete = false;  // a file changed during the scan, so another scan should follow
   };
 
+  enum class Occasion : std::uint8_t {
+    kOnTime,
+    kLate,    // the source was not polled for a while
+    kPaused,  // and no read follows this scan
+  };
+
   FileSet(FileSetOptions options, const SourceState& state, const Context& context);
 
   // Adds and removes files. No batch may be in flight, because the position of a removed file cannot be rewound.
-  [[nodiscard]] Rescan rescan(const Now& now);
+  [[nodiscard]] Rescan rescan(const Now& now, Occasion occasion);
+  // Reports the loss of a file that no scan has seen, if it was a generation of a followed log.
+  void report_missed(const std::string& path);
+  // Reports the deleted files that were opened during a pause and are still unread. Call it before closing them.
+  void report_abandoned();
 
   [[nodiscard]] const Files& files() const { return files_; }
   // All files, if a plan says in which order to read them, and otherwise none.
@@ -80,11 +90,31 @@ class FileSet {
     bool all_seen = true;
     Rescan result = {};
   };
+  struct Copy {
+    FileStatus status;
+    std::uint64_t original_size = 0;
+  };
+  struct Released {
+    std::string path;
+    std::uint64_t unread_bytes = 0;
+    std::uint64_t serial = 0;
+  };
+  // Since the operator last acknowledged them.
+  struct Losses {
+    std::uint64_t files = 0;
+    std::uint64_t bytes = 0;
+    bool is_exact = true;
+  };
   // The evidence that lets admit() track a file. Each level includes the earlier ones.
   enum class Accept : std::uint8_t { kOwnPosition, kCopy, kAny };
 
   // True if the name is that of a gzip or zstd file, and that compression is not read.
   [[nodiscard]] bool is_closed_archive(std::string_view path) const;
+  [[nodiscard]] Rescan scan(const Now& now, Occasion occasion);
+  // Closes the deleted files in held_ whose volume is short of space.
+  [[nodiscard]] std::vector<Released> release_deleted_files();
+  // `bytes` is nothing if the size is unknown.
+  void report_loss(const std::string& path, std::optional<std::uint64_t> bytes);
   void leave_to_others();
   void update(const TrackedFilePtr& file);
   void remove(const TrackedFilePtr& file, bool missing);
@@ -128,6 +158,10 @@ class FileSet {
   std::uint64_t next_serial_;
   std::set<std::string> directories_;
   int searches_due_ = 0;
+  std::map<FileId, std::optional<Copy>> held_;  // the files that were found during a pause, each with its latest readable copy
+  std::map<FileId, std::pair<FileStatus, std::uint64_t>> inherited_serials_;  // by the copy of a released file
+  std::set<std::uint32_t> unordered_families_;  // have gained or lost an unread file since order_generations()
+  Losses losses_;
   Scan scan_;
 };
 

@@ -193,6 +193,12 @@ std::string FileSource::act_detached(const Config& config, Context& context, con
   return survey_files(file_set_options(config, context), request.arguments, context.stop());
 }
 
+// The readers show their own conditions, so the report is empty.
+std::string FileSource::act(const ActionRequest& /*request*/) {
+  for (FileReader* const reader : readers_) reader->look_if_paused();
+  return ResourceReport().json();
+}
+
 void FileSource::open(std::optional<std::string_view> state) {
   options_.tail.scan = readers::with_plan(tail_options(config_).scan, config_.plan_file);
   context_.set_finished(false);
@@ -253,7 +259,7 @@ std::unique_ptr<SplitReader> FileSource::read_split(const Split& split) {
   }
   // A folder that was never read by itself goes on where all files together were.
   return std::make_unique<FileReader>(std::move(folder), std::move(options), split.state ? read_state(*split.state) : before_, context_,
-                                      watch_, blocks_);
+                                      watch_, blocks_, readers_);
 }
 
 void FileSource::idle(std::uint64_t wait_until_ns) {

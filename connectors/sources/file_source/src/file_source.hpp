@@ -7,12 +7,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <sluice/binding.hpp>
+#include <sluice/connector/resource_check.hpp>
 #include <sluice/plugin.hpp>
 #include <sluice/split_source.hpp>
 
@@ -23,6 +25,8 @@
 #include "shared_watch.hpp"
 
 namespace sluice::file_source {
+
+class FileReader;
 
 enum class StartFrom : std::uint8_t { kEarliest, kLatest };
 
@@ -73,12 +77,13 @@ class FileSource final : public SplitSource {
                                           .node_local = true,
                                           .bulk = true,
                                           .records = {.kind = RecordKind::kObjects}};
-  static constexpr std::array kActions{readers::kSurvey};
+  static constexpr std::array kActions{readers::kSurvey, kCheckOpenResources};
 
   FileSource(Config config, Context& context);
 
   [[nodiscard]] static std::string migrate_state(std::uint32_t from_version, std::string_view state);
   [[nodiscard]] static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
+  [[nodiscard]] std::string act(const ActionRequest& request);
   void open(std::optional<std::string_view> state) override;
   [[nodiscard]] std::vector<std::string> splits() override;
   [[nodiscard]] std::unique_ptr<SplitReader> read_split(const Split& split) override;
@@ -95,6 +100,7 @@ class FileSource final : public SplitSource {
   AllFolders all_;
   SharedWatch watch_;
   BlockWriter blocks_;
+  std::set<FileReader*> readers_;
   std::stop_callback<std::function<void()>> on_cancel_;
   SourceState before_;  // from when all files were one whole
   Folders folders_;

@@ -15,6 +15,9 @@ constexpr sluice::Code kFileSourceCodes[] = {
      "with `sluice copy`."},
     {"file.corrupt_state", sluice::CodeKind::kGiveUp,
      "file_source cannot decode its stored state; `sluice state show` prints it. With a new connector key, all files are read again."},
+    {"file.deleted_unread", sluice::CodeKind::kInvalidInput,
+     "A file was deleted before it was read, usually by rotation during a pause, and its unread lines are lost. Keep rotated files for "
+     "longer, and run `sluice connector acknowledge`."},
     {"file.line_cut", sluice::CodeKind::kInvalidInput,
      "A line is longer than `max_line_bytes`, and only its start was read. Raise it, and run `sluice connector acknowledge`."},
     {"file.line_too_long", sluice::CodeKind::kRetry, "A line is longer than `max_line_bytes`, and `long_line` is \"stop\" or \"skip\"."},

@@ -95,6 +95,13 @@ std::size_t descriptor_limit() {
   return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : SIZE_MAX;
 }
 
+VolumeSpace volume_space(const FileHandle& file) {
+  struct statfs volume{};
+  if (::fstatfs(file.get(), &volume) != 0) return {};
+  const auto block = static_cast<std::uint64_t>(volume.f_frsize);
+  return {.total = volume.f_blocks * block, .available = volume.f_bavail * block};
+}
+
 std::vector<DirectoryEntry> list_directory(const std::string& path) {
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(path.c_str()), ::closedir);
   std::vector<DirectoryEntry> entries;

@@ -57,6 +57,14 @@ struct FileStatus {
 // The process's limit of open files.
 [[nodiscard]] std::size_t descriptor_limit();
 
+struct VolumeSpace {
+  std::uint64_t total = 0;
+  std::uint64_t available = 0;
+};
+
+// In bytes. Both are 0 if they are unknown.
+[[nodiscard]] VolumeSpace volume_space(const FileHandle& file);
+
 struct DirectoryEntry {
   std::string name;
   std::uint64_t inode = 0;

@@ -25,6 +25,9 @@ SharedWatch::SharedWatch(Context& context)
 
 void SharedWatch::show(const std::string& folder, Sight sight) {
   Sight& shown = readers_[folder];
+  // The scan may have opened any file that was created so far. The events that are taken here cannot end a wait.
+  if (const std::uint64_t before = changes_; changes() != before) skip_next_wait();
+  for (const std::string& directory : shown.directories) watch_.forget_events(directory);
   // What is gone first: two names of one directory have one watch.
   for (const std::string& directory : shown.directories) {
     if (!sight.directories.contains(directory)) unwatch(directory);
@@ -76,6 +79,15 @@ bool SharedWatch::follows(const std::string& folder) const {
 std::uint64_t SharedWatch::changes() {
   if (watch_.take_events()) ++changes_;
   return changes_;
+}
+
+std::vector<std::string> SharedWatch::missed_files(const std::string& folder) {
+  if (const std::uint64_t before = changes_; changes() != before) skip_next_wait();
+  std::vector<std::string> paths;
+  for (const std::string& directory : readers_[folder].directories) {
+    for (std::string& path : watch_.missed_files(directory)) paths.push_back(std::move(path));
+  }
+  return paths;
 }
 
 void SharedWatch::watch(const std::string& directory) {

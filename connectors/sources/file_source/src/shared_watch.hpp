@@ -36,6 +36,8 @@ class SharedWatch {
   [[nodiscard]] bool follows(const std::string& folder) const;
   // Another number than before: names have changed in a watched directory.
   [[nodiscard]] std::uint64_t changes();
+  // The files that came and went in the reader's directories since its last show().
+  [[nodiscard]] std::vector<std::string> missed_files(const std::string& folder);
   // Returns when something happened, was interrupted, or after that time.
   void wait(std::uint64_t timeout_ns) {
     if (!std::exchange(skip_wait_, false)) watch_.wait(timeout_ns);

@@ -206,6 +206,30 @@ void TrackedFile::verify() {
   if (!content_.contains(position_.point)) state_ = State::kReplaced;
 }
 
+void TrackedFile::detect_truncation(const Now& now) {
+  refresh(now);
+  if (state_ == State::kReadable && unread_ && content_.is_open() && !content_.is_compressed()) access([&] { verify(); });
+}
+
+std::uint64_t TrackedFile::unread_bytes() {
+  std::uint64_t size = status_.size;
+  if (content_.is_compressed()) {
+    if (position_.point == compressed_end_) return 0;
+    try {
+      size = content_.end_point().offset;
+    } catch (const std::exception&) {
+      return size;  // the stored size is the best estimate
+    }
+  }
+  return size - std::min(size, delivered_bytes());
+}
+
+bool TrackedFile::continues(const TrackedFile& vanished) const {
+  if (status_.id == vanished.status_.id && status_.created_ns == vanished.status_.created_ns) return true;
+  if (vanished.position_.point.offset > 0) return position_.serial == vanished.position_.serial;
+  return content_.is_compressed() && position_.family == vanished.position_.family && status_.modified_ns >= vanished.status_.modified_ns;
+}
+
 void TrackedFile::fail(std::string error) {
   state_ = State::kFailed;
   error_ = std::move(error);

@@ -70,6 +70,8 @@ class TrackedFile {
   void drop_read_ahead();
   // Sets kReplaced unless the open file still has the delivered content.
   void verify();
+  // Calls verify if the file is open and has changed since it was read. It fails like read().
+  void detect_truncation(const Now& now);
   void retry();
   void retire();
   // After the host has refused a part of a block, the file yields only records. Rereading it for each block would be slow.
@@ -88,6 +90,10 @@ class TrackedFile {
   // No pattern matches the file, all of it was read, and it has been unmodified for rotated_wait.
   [[nodiscard]] bool is_finished(const Now& now) const;
   [[nodiscard]] bool has_undelivered_data() const { return unread_ || scanner_ != nullptr; }
+  // Decompresses an unfinished compressed file to count them.
+  [[nodiscard]] std::uint64_t unread_bytes();
+  // True if this is the closed file `vanished` under another name, or may be its archive.
+  [[nodiscard]] bool continues(const TrackedFile& vanished) const;
   // Nothing more can be read until the file changes.
   [[nodiscard]] bool is_exhausted() const;
   // The file has stopped growing in a one-off job, and its end is still held back.

@@ -52,6 +52,14 @@ std::set<std::uint32_t> Watermarks::families_with_unread_archives() const {
   return families;
 }
 
+Watermarks::Archives Watermarks::unread_archives() const {
+  Archives archives;
+  for (const auto& [id, file] : examined_) {
+    if (file.unread_bytes > 0) archives[{file.status.modified_ns, id}] = {file.path, file.unread_bytes};
+  }
+  return archives;
+}
+
 void Watermarks::end_scan(Conditions& conditions) {
   // An archive that this scan missed may only be in the middle of a rename, so it still holds the watermark.
   for (const auto& [id, file] : examined_) {

@@ -32,6 +32,9 @@ class Watermarks {
   // The result lasts only while every scan asks for it.
   [[nodiscard]] bool is_examined(const FoundFile& file);
   [[nodiscard]] std::set<std::uint32_t> families_with_unread_archives() const;
+  // The path and unread bytes of each, by modification time and inode.
+  using Archives = std::map<std::pair<std::int64_t, FileId>, std::pair<std::string, std::uint64_t>>;
+  [[nodiscard]] Archives unread_archives() const;
 
   void end_scan(Conditions& conditions);
   // Forgets all but the newest few watermarks of the `gone` families.
