@@ -135,6 +135,36 @@ class Pause(FilesTest):
         self.daemon.command("connector", "acknowledge", "create", LOST)
         wait_for(lambda: not self.warnings("create"), "the acknowledgement")
 
+    def test_log_from_an_earlier_pause_stays_open_on_a_full_volume(self):
+        self.follow("create")
+        self.fill_volume()
+        self.start_and_pause()
+        self.rotate(1, keep=0)
+        self.check()
+        self.resume_and_expect(range(2))
+        self.daemon.command("connector", "pause", "create")
+        wait_for(lambda: self.daemon.status("create")["state"] == "paused", "the second pause")
+        self.append("logs/create/app.log", text(2))
+        self.rotate(3, keep=0)
+        self.check()
+        self.assert_healthy()
+        self.resume_and_expect(range(4))
+
+    def test_short_lived_files_raise_no_warning(self):
+        self.follow("in", "*")
+        self.daemon.start()
+        self.append("logs/in/scratch", "seen\n")
+        self.payloads_until("in", "seen")
+        with self.frozen():
+            for _ in range(3):
+                self.append("logs/in/scratch", "temporary\n").unlink()
+                backup = (self.volume / "in/app.log").rename(self.volume / "in/app.log~")
+                self.append("logs/in/app.log", "saved\n")
+                backup.unlink()
+        self.payloads_until("in", "saved")
+        self.assertNotIn("was written and deleted", self.daemon.log())
+        self.assert_healthy()
+
     def test_closed_generation_is_reported_only_if_it_is_deleted(self):
         self.follow("in", "*.log", max_files=1, compression="auto")
         self.start_and_pause()

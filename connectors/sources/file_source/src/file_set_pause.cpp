@@ -34,6 +34,8 @@ FileSet::Rescan FileSet::rescan(const Now& now, Occasion occasion) {
     for (const auto& [key, archive] : watermarks_.unread_archives()) archives.erase(key);
   };
   Rescan result = scan(now, occasion);
+  // A file that outlasts the pause is like any other, so a later pause must not close it.
+  if (occasion != Occasion::kPaused) std::erase_if(held_, [&](const auto& held) { return files_.at(held.first)->status().linked; });
   keep_deleted_archives();
   std::vector<TrackedFilePtr> vanished = occasion == Occasion::kOnTime ? std::vector<TrackedFilePtr>() : scan_.vanished;
   // The status has already named a file with an error.

@@ -47,7 +47,8 @@ void MissedFiles::add(const std::string& name) {
 
 void MissedFiles::remove(const std::string& name) {
   auto file = files_.extract(name);
-  if (file && file.mapped().written) missed_.push_back(std::move(file.mapped().first_name));
+  // Under any other name, it is more likely a temporary file or an editor's backup than a generation of a log.
+  if (file && file.mapped().written && parse_log_name(name).numbered) missed_.push_back(std::move(file.mapped().first_name));
 }
 
 }  // namespace sluice::file_source
