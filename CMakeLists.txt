@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 file(READ VERSION SLUICE_VERSION)
 string(STRIP "${SLUICE_VERSION}" SLUICE_VERSION)
 # pip cannot install system packages, so its build names the missing ones before CMake looks for the compiler.
@@ -19,7 +19,8 @@ set(SLUICE_SANITIZE "" CACHE STRING "Sanitizers of the whole build, for example 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scanning would disable unity builds
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_EXTENSIONS OFF)
 # One -fPIC for all, so that plugins, libraries and programs can share one precompiled header.
 add_compile_options(-fPIC)

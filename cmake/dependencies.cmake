@@ -1,9 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Every third-party package of the product, from Debian. docs/adr/ says why each one.
 find_package(Threads REQUIRED)
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW)  # Boost's own package configuration
-endif()
 find_package(Boost 1.81 REQUIRED COMPONENTS json url)
 find_package(fmt REQUIRED)
 find_package(spdlog REQUIRED)

@@ -9,8 +9,9 @@ cd "$(dirname "$0")/.."
 dist=build/dist
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/wheel-tools
 
+python3 -c 'import sys; sys.exit(sys.version_info < (3, 14))' || { echo "package.sh: the wheel needs Python 3.14 or later as python3" >&2; exit 1; }
 scripts/setup.sh --build
-/usr/bin/python3 -m venv "$tools"
+python3 -m venv --clear "$tools"
 "$tools/bin/pip" install --quiet --disable-pip-version-check 'auditwheel==6.8.*' 'wheel>=0.40'
 build_preset release product
 rm -rf "$dist" build/release/packages build/parquet/*.deb

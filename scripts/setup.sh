@@ -7,12 +7,13 @@
 #   scripts/setup.sh --list ...            prints the packages instead of installing them
 #   scripts/setup.sh --check ...           fails with the command that installs the missing packages
 # A folder lists its own Debian packages in packages.txt; "#" starts a comment.
+# Debian's CMake is too old, so the one from PyPI is installed into /usr/local unless PATH has a recent one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 build_packages=(
   libflatbuffers-dev libprotobuf-dev libprotoc-dev libjs-chart.js
-  clang-19 libclang-rt-19-dev mold ccache libjemalloc2 cmake ninja-build pkg-config git ca-certificates python3 dpkg-dev file
+  clang-19 libclang-rt-19-dev mold ccache libjemalloc2 ninja-build pkg-config git ca-certificates python3 python3-venv dpkg-dev file
   g++ libtomlplusplus-dev libfmt-dev libspdlog-dev libcli11-dev
   liblz4-dev libzstd-dev libsnappy-dev libisal-dev
   libcurl4-openssl-dev libssl-dev libvalijson-dev libxxhash-dev prometheus-cpp-dev zlib1g-dev libgtest-dev libgmock-dev libsqlite3-dev
@@ -21,7 +22,7 @@ build_packages=(
 # clang-tidy 22 skips system headers, which makes it over twice as fast as version 19.
 test_packages=(
   e2fsprogs mount gcc-12 g++-12 clang-tidy-22 clang-format-19 llvm-19 strace binutils openssl iproute2 util-linux curl
-  redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck python3-venv xz-utils tinyproxy-bin
+  redis-server libhiredis-dev sqlite3 logrotate nftables shellcheck xz-utils tinyproxy-bin
 )
 
 # Prints the folder and, recursively, the folders under connectors/ that define a library which it links.
@@ -54,8 +55,6 @@ fi
 
 if [ $# -eq 0 ]; then
   packages+=("${test_packages[@]}")
-  # Only the linters need Node.js. Debian's npm conflicts with other Node.js packages, so an installed one is kept.
-  command -v npm >/dev/null || packages+=(nodejs npm)
   mapfile -t lists < <(find connectors packaging tests -name packages.txt)
 elif [ "$*" = --build ]; then
   mapfile -t lists < <(find connectors packaging -name packages.txt)
@@ -97,22 +96,42 @@ for package in "${packages[@]}"; do
   status=$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null || true)
   [ "$status" = installed ] || missing+=("$package")
 done
-if [ ${#missing[@]} -eq 0 ]; then
-  echo "setup: everything is installed"
-  exit 0
-fi
-
-if [ "$mode" = --check ]; then
+if [ "$mode" = --check ]; then  # pip, the only caller, brings its own CMake
+  [ ${#missing[@]} -gt 0 ] || exit 0
   echo "setup: the build needs more system packages. Run: sudo apt-get install --no-install-recommends ${missing[*]}" >&2
   exit 1
 fi
 
+cmake_minimum=$(grep -oP '^cmake_minimum_required\(VERSION \K[0-9.]+' CMakeLists.txt)
+has_cmake() {
+  local version
+  version=$(cmake --version 2>/dev/null | grep -oP '^cmake version \K[0-9.]+') && dpkg --compare-versions "$version" ge "$cmake_minimum"
+}
+
+if [ ${#missing[@]} -eq 0 ] && has_cmake; then
+  echo "setup: everything is installed"
+  exit 0
+fi
+
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then
-  command -v sudo >/dev/null || { echo "setup: run as root, or install sudo; missing: ${missing[*]}" >&2; exit 1; }
+  command -v sudo >/dev/null || { echo "setup: run as root, or install sudo; missing: ${missing[*]:-CMake $cmake_minimum}" >&2; exit 1; }
   as_root=(sudo)
 fi
-echo "setup: installing ${missing[*]}"
-"${as_root[@]}" apt-get update -qq
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends "${missing[@]}" </dev/null >/dev/null
+if [ ${#missing[@]} -gt 0 ]; then
+  echo "setup: installing ${missing[*]}"
+  "${as_root[@]}" apt-get update -qq
+  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get -o DPkg::Lock::Timeout=600 install -y -qq --no-install-recommends "${missing[@]}" </dev/null >/dev/null
+fi
+if ! has_cmake; then
+  venv=/usr/local/lib/sluice-cmake
+  echo "setup: installing CMake $cmake_minimum into $venv"
+  "${as_root[@]}" /usr/bin/python3 -m venv "$venv"
+  "${as_root[@]}" "$venv/bin/pip" install --quiet --disable-pip-version-check --only-binary=:all: "cmake==$cmake_minimum.*"
+  for program in cmake cpack ctest; do
+    [ -e /usr/local/bin/$program ] || "${as_root[@]}" ln -sf "$venv/bin/$program" /usr/local/bin/
+  done
+  hash -r
+  has_cmake || { echo "setup: PATH has no CMake $cmake_minimum or later, or an older one comes first. Put $venv/bin at its start." >&2; exit 1; }
+fi
 echo "setup: done"

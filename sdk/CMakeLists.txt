@@ -23,7 +23,7 @@ foreach(header IN LISTS abi_headers)
 endforeach()
 add_library(sluice_abi_headers_alone OBJECT ${sluice_abi_probes})
 target_link_libraries(sluice_abi_headers_alone PRIVATE sluice::sdk_abi)
-set_target_properties(sluice_abi_headers_alone PROPERTIES CXX_STANDARD 20 UNITY_BUILD OFF)
+set_target_properties(sluice_abi_headers_alone PROPERTIES C_STANDARD 11 CXX_STANDARD 20 UNITY_BUILD OFF)
 
 # Everything of the SDK may end up in a plugin, which exports one symbol only, and must do as C++20 what authors compile as C++20 or later.
 function(sluice_sdk_library name)

@@ -19,7 +19,7 @@ foreach(connector IN LISTS connectors)
 endforeach()
 file(GLOB archetypes CONFIGURE_DEPENDS archetypes/*.cpp)
 sluice_test(abi_contract SOURCES contract_test.cpp driver_test.cpp layout_test.cpp ${archetypes} LABELS abi
-  DEPS sluice::sdk_testing Boost::json SQLite::SQLite3 ${CMAKE_DL_LIBS})
+  DEPS sluice::sdk_testing Boost::json SQLite3::SQLite3 ${CMAKE_DL_LIBS})
 target_compile_definitions(abi_contract PRIVATE SLUICE_PLUGIN_FILES="$<JOIN:${plugin_files},:>" SLUICE_TEST_SANITIZERS="${SLUICE_SANITIZE}"
   SLUICE_TEST_FROZEN_LAYOUT="${CMAKE_CURRENT_SOURCE_DIR}/frozen/1.1/layout.txt"
   SLUICE_TEST_FROZEN_SPLITS="${CMAKE_CURRENT_SOURCE_DIR}/frozen/splits-2/layout.txt")

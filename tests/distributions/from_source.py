@@ -23,7 +23,7 @@ class FromSource(InstallationTest):
         cls.addClassCleanup(cls.system.close)
         cls.system.share_compiler_cache()
         cls.system.install("sudo")
-        cls.system.offer_wheels("scikit-build-core", pinned("pyarrow", "scripts/build-parquet.sh"),
+        cls.system.offer_wheels("scikit-build-core", "cmake==4.4.*", pinned("pyarrow", "scripts/build-parquet.sh"),
                                 pinned("confluent-kafka", "packaging/sluice-librdkafka.sh"))
         cls.system.write("/etc/sudoers.d/pip", 'Defaults env_keep += "PIP_NO_INDEX PIP_FIND_LINKS"\n').chmod(0o440)
         # pip makes a partial clone, and git 2.39 recurses without end if its source is shallow.
@@ -68,7 +68,7 @@ class Debian12(FromSource):
     suite, libjq, glibc = "bookworm", "1.6", "2.34"
 
     def test_pip_installs_from_a_git_url(self) -> None:
-        self.system.run(f"python3 -m venv /opt/venv; /opt/venv/bin/pip install git+file://{CLONE}", seconds=3600)
+        self.system.run(f"{self.system.share_python()} -m venv /opt/venv; /opt/venv/bin/pip install git+file://{CLONE}", seconds=3600)
         self.assert_jq_job_is_right("/opt/venv/bin/sluice")
 
 

@@ -5,6 +5,7 @@ import json
 import shutil
 import ssl
 import subprocess
+import sys
 import tempfile
 import threading
 import unittest
@@ -94,5 +95,5 @@ class ArchiveOnOldGlibc(unittest.TestCase):
 class WheelOnOldGlibc(ArchiveOnOldGlibc):
     @staticmethod
     def install(prefix):
-        output_of("/usr/bin/python3", "-m", "venv", prefix)
+        output_of(sys.executable, "-m", "venv", prefix)
         output_of(prefix / "bin/pip", "install", "--no-index", next(DIST.glob("*-manylinux_2_34_*.whl")))

@@ -4,6 +4,7 @@ import fcntl
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -98,9 +99,17 @@ class System:
         self.share(folder, "/ccache")
         self.environment |= {"CCACHE_DIR": "/ccache", "CCACHE_MAXSIZE": output_of("ccache", "--get-config", "max_size")}
 
-    def offer_wheels(self, *requirements: str) -> None:
-        """Downloads these from PyPI for the system's pip. The system itself is set up for apt alone."""
-        output_of("/usr/bin/python3", "-m", "pip", "download", "--quiet", "--dest", self.path("/wheels"), *requirements)
+    def share_python(self) -> str:
+        """Adds this interpreter, because Debian's is too old for the wheel. Returns its path."""
+        prefix = Path(sys.base_prefix)
+        self.share(prefix, str(prefix), "ro")
+        for parent in prefix.parents:
+            self.path(str(parent)).chmod(0o755)
+        return f"{prefix}/bin/python3"
+
+    def offer_wheels(self, *requirements: str, python: str = "/usr/bin/python3") -> None:
+        """Downloads these from PyPI for that interpreter's pip. The system itself is set up for apt alone."""
+        output_of(python, "-m", "pip", "download", "--quiet", "--dest", self.path("/wheels"), *requirements)
         self.environment |= {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": "/wheels"}
 
     def install(self, *packages: str) -> None:

@@ -13,11 +13,12 @@ class Wheel(InstallationTest):
     def setUpClass(cls):
         cls.system = System("bookworm")
         cls.addClassCleanup(cls.system.close)
-        cls.system.install("python3-venv")
+        cls.system.install("ca-certificates")
+        python = cls.system.share_python()
         cls.system.run("for tool in cc gcc clang; do if command -v $tool; then exit 1; fi; done; install -d -o nobody /home/user")
         wheel = next(DIST.glob("*.whl"))
-        cls.system.offer_wheels(f"{wheel}[parquet,iceberg,delta,http]", "pytest", "scikit-build-core", "cmake", "ninja")
-        cls.shell(f"python3 -m venv venv; venv/bin/pip install '/wheels/{wheel.name}[parquet,iceberg,delta,http]' pytest")
+        cls.system.offer_wheels(f"{wheel}[parquet,iceberg,delta,http]", "pytest", "scikit-build-core", "cmake", "ninja", python=python)
+        cls.shell(f"{python} -m venv venv; venv/bin/pip install '/wheels/{wheel.name}[parquet,iceberg,delta,http]' pytest")
 
     @classmethod
     def shell(cls, script):
@@ -36,7 +37,7 @@ class Wheel(InstallationTest):
 
     def test_a_csv_file_goes_to_sqlite_and_parquet(self):
         self.shell(f"printf 'id,day\\n1,2026-03-25\\n' >orders.csv; {PROGRAM} copy orders.csv shop.db; {PROGRAM} copy orders.csv orders.parquet")
-        self.assertEqual(self.shell("""python3 -c 'import sqlite3; print(*sqlite3.connect("shop.db").execute("SELECT * FROM orders"))'"""),
+        self.assertEqual(self.shell("""venv/bin/python -c 'import sqlite3; print(*sqlite3.connect("shop.db").execute("SELECT * FROM orders"))'"""),
                          "(1, '2026-03-25')\n")
         self.assertEqual(self.shell("""venv/bin/python -c 'import pyarrow.parquet as p; print(*p.read_table("orders.parquet").to_pylist())'"""),
                          "{'id': 1, 'day': datetime.date(2026, 3, 25)}\n")

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector_library(sluice_sqlite sluice::sdk_mirror SQLite::SQLite3)
+sluice_connector_library(sluice_sqlite sluice::sdk_mirror SQLite3::SQLite3)

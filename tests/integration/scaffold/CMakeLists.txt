@@ -12,7 +12,7 @@ target_link_libraries(feed_source_example PRIVATE sluice::sdk)
 
 sluice_python_test(Scaffold.AMirrorPassesTheSuite mirror_test.py)
 add_library(sqlite_mirror_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/sqlite_mirror.cpp)  # for the linter
-target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite::SQLite3)
+target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite3::SQLite3)
 
 add_executable(field_reports_test field_reports_test.cpp)
 target_link_libraries(field_reports_test PRIVATE sluice::sdk_testing GTest::gmock GTest::gtest_main)

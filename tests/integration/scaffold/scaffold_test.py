@@ -5,7 +5,7 @@ Usage: scaffold_test.py BUILD            installs BUILD to an empty prefix first
        scaffold_test.py --prefix PREFIX  uses what is installed there
 
 Works in an empty folder with an empty HOME and an environment of its own. An SDK with sanitizers goes with one compiler, any other with clang
-19 and gcc 12.
+19, gcc 12 and the default gcc.
 """
 import contextlib
 import glob
@@ -116,7 +116,7 @@ def follow(root, prefix, compiler, connector):
 
 def installed(arguments, scratch):
     """The prefix and the compilers that its SDK goes with."""
-    compilers = ["clang++-19", "g++-12"]
+    compilers = ["clang++-19", "g++-12", "g++"]
     if arguments[0] == "--prefix":
         return os.path.abspath(arguments[1]), compilers
     prefix = os.path.join(scratch, "prefix")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # A project of its own, so that Sluice's build is the same with and without Arrow. scripts/build-parquet.sh runs it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(SET root NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../../..)
 file(STRINGS ${root}/VERSION version)
 project(sluice_parquet VERSION ${version} LANGUAGES CXX)
@@ -10,7 +10,7 @@ set(SLUICE_MAINTAINER "The Sluice authors <sluice@example.org>" CACHE STRING "Ma
 set(libraries lib/sluice/lib)  # the programs' RPATH
 
 add_library(sluice_parquet SHARED bridge.cpp)
-set_target_properties(sluice_parquet PROPERTIES CXX_STANDARD 20 CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON SOVERSION 1
+set_target_properties(sluice_parquet PROPERTIES CXX_STANDARD 23 CXX_SCAN_FOR_MODULES OFF CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON SOVERSION 1
   INSTALL_RPATH "$ORIGIN" INSTALL_RPATH_USE_LINK_PATH OFF)
 target_compile_options(sluice_parquet PRIVATE -Wall -Wextra)
 target_link_options(sluice_parquet PRIVATE LINKER:-z,defs)
