@@ -3,10 +3,10 @@
 # Puts Confluent's build of librdkafka where Sluice's programs look first. It comes from the confluent-kafka wheel on PyPI.
 set -eu
 
-version=2.16.1
+version=2.16.2
 case $(uname -m) in
-  x86_64) sha256=24f613cc81a856b6fbb2d7d11044a9aa770044eecc1f83ff84618688b056be06 ;;
-  aarch64) sha256=c012a1d74f95e91c9c43f0aa996d5fea8582397144c1f96b553f24b594afa7c6 ;;
+  x86_64) sha256=f4cae8bc8e5208def5cfe9ac07b85c934c07e5424011608b3bac713cbcc82c3e ;;
+  aarch64) sha256=dc47a5ce6e228f04f0e38841de50cf779e7934009d9746f4cbf7bbc06ca027fc ;;
   *) sha256= ;;
 esac
 platform=manylinux_2_28_$(uname -m)
