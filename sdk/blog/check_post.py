@@ -37,7 +37,8 @@ SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin"
 PLUGINS = "lib/sluice/plugins"
 # The last unshare drops root, which servers such as PostgreSQL refuse.
 SANDBOX = f"""set -e
-mount --bind "$1" /opt
+while read -r name; do mount --bind --read-only "/opt/$name" "$1/$name"; done <"$1/.toolchains"
+mount --rbind "$1" /opt
 shift
 for place in /tmp /home /dev/shm; do mount -t tmpfs tmpfs $place; done
 mount --bind /opt/.passwd /etc/passwd
@@ -390,6 +391,13 @@ def add_project(project: Path, prefix: Path) -> None:
         raise Failed(f"cannot install {project}:\n{installed.stderr}")
 
 
+def toolchains_in_opt() -> list[str]:
+    """Returns the directories of /opt into which programs on SYSTEM_PATH link. The post sees them read-only, so that those programs work."""
+    links = [program for folder in SYSTEM_PATH.split(":") for program in Path(folder).glob("*") if program.is_symlink() and os.path.exists(program)]
+    targets = [target for link in links for target in (link.readlink(), link.resolve())]
+    return sorted({target.parts[2] for target in targets if target.is_relative_to("/opt") and len(target.parts) > 3} - {"sluice"})
+
+
 def prepare(stage: Path, options: Options) -> None:
     """Fills the directory that the post sees as /opt."""
     if not (options.prefix / "bin/sluice").is_file():
@@ -405,6 +413,10 @@ def prepare(stage: Path, options: Options) -> None:
             copy(plugin, stage / "sluice" / PLUGINS / plugin.name)
         else:
             add_plugin_file(plugin, stage / "sluice")
+    toolchains = toolchains_in_opt()
+    for name in toolchains:
+        (stage / name).mkdir()
+    (stage / ".toolchains").write_text("".join(f"{name}\n" for name in toolchains))
     (stage / ".home").mkdir()
     for path in options.copies:
         copy(path, stage / ".home" / path.resolve().name)

@@ -121,6 +121,10 @@ class Posts(unittest.TestCase):
         self.assertEqual(self.check(text, "--plugin", plugin, "--copy", plugin).stderr, "")
         self.assertTrue(plugin.exists() and (self.folder / "bin/sluice").exists())
 
+    def test_it_sees_the_programs_that_link_into_opt(self):
+        listing = "find /usr/local/bin /usr/bin -lname '/opt/*/*' ! -lname '/opt/sluice/*' -xtype f | wc -l"
+        self.assertEqual(self.check(console(f"$ {listing}", subprocess.check_output(listing, shell=True, text=True).strip())).stderr, "")
+
     def test_a_python_file_brings_its_environment_and_modules(self):
         project = self.folder / "shop"
         venv.create(project / ".venv", symlinks=True)
