@@ -2,23 +2,25 @@
 # SPDX-License-Identifier: Apache-2.0
 # Builds the manual as a static site. Usage: scripts/site.sh [DIRECTORY]; the default is build/site.
 # Fails on a broken link or anchor, a page that no index lists, or a resource from another host.
-# Needs python3-venv and npm. Only the first run uses the network, to install the pinned tools into the cache.
+# Needs python3-venv and Node.js 26. Only the first run uses the network, to install the pinned tools into the cache.
 set -euo pipefail
 [[ ${1:-} != -* ]] || { echo "usage: scripts/site.sh [DIRECTORY]" >&2; exit 2; }
 scripts=$(cd "$(dirname "$0")" && pwd)
-# Lets the search run from a file: URL. Material would load it from a CDN.
-shim=iframe-worker@1.0.4
-pins=$( (cat "$scripts/site/requirements.txt" && echo "$shim" && python3 -V) | sha256sum | cut -c1-12)
+# shellcheck source=scripts/lib/toolchains.sh
+source "$scripts/lib/toolchains.sh"
+pins=$( (cat "$scripts/site/requirements.txt" "$scripts/site/package-lock.json" && python3 -V) | sha256sum | cut -c1-12)
 tools=${XDG_CACHE_HOME:-$HOME/.cache}/sluice-site/$pins
 
 mkdir -p "$tools"
 (
   flock 9
   if [ ! -e "$tools/installed" ]; then
-    command -v npm >/dev/null || { echo "site: npm is not installed; run scripts/setup.sh" >&2; exit 1; }
+    require_toolchain node
     python3 -m venv --clear "$tools/venv"
     "$tools/venv/bin/pip" install --quiet --disable-pip-version-check -r "$scripts/site/requirements.txt"
-    npm install --prefix "$tools" --loglevel=error --ignore-scripts --no-audit --no-fund --no-update-notifier "$shim"
+    # iframe-worker lets the search run from a file: URL. Material would load it from a CDN.
+    cp "$scripts/site/package.json" "$scripts/site/package-lock.json" "$tools"
+    npm ci --prefix "$tools" --loglevel=error --ignore-scripts --no-audit --no-fund --no-update-notifier
     touch "$tools/installed"
   fi
 ) 9>"$tools/lock"

@@ -2,6 +2,7 @@
 """Installs the JavaScript linters that scripts/lint-js pins, outside the checkout."""
 import fcntl
 import hashlib
+import os
 import shutil
 import subprocess
 import sys
@@ -10,10 +11,18 @@ from pathlib import Path
 MANIFESTS = Path(__file__).resolve().parents[1] / "lint-js"
 
 
+def require_node() -> None:
+    """Puts a recent enough Node.js on PATH, or exits after toolchains.sh has printed the reason."""
+    script = 'source "$0" && require_toolchain node && printf %s "$PATH"'
+    done = subprocess.run(["bash", "-c", script, Path(__file__).with_name("toolchains.sh")], stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode:
+        sys.exit("lint: cannot check JavaScript without Node.js")
+    os.environ["PATH"] = done.stdout
+
+
 def install(cache: Path) -> Path:
     """Returns their node_modules directory."""
-    if not shutil.which("npm"):
-        sys.exit("lint: checking JavaScript needs Node.js and npm; run scripts/setup.sh")
+    require_node()
     target = cache / f"node-{hashlib.sha256((MANIFESTS / 'package-lock.json').read_bytes()).hexdigest()[:12]}"
     target.mkdir(parents=True, exist_ok=True)
     with (target / "lock").open("w") as lock:
