@@ -20,6 +20,7 @@ from typing import NamedTuple
 from tests.support.connector_files import connector_file
 from tests.support.kafka_broker import JARS, Broker
 from tests.support.kafka_worker import Worker
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 THROUGHPUT_AIM = 3.0
@@ -100,7 +101,7 @@ offset.storage.file.filename={self.broker.root}/offsets
 """ + "\n".join(self.options.connect_property))
         connector.write_text(f"name={kind}\nconnector.class=FileStream{kind.title()}\n" + (
             f"file={self.input}\ntopic={self.topic}\n" if kind == "source" else f"file={self.output}\ntopics={self.topic}\n"))
-        with subprocess.Popen(["java", "-Xms256M", "-Xmx2G", "-XX:+UseG1GC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp",
+        with subprocess.Popen([JAVA, "-Xms256M", "-Xmx2G", "-XX:+UseG1GC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp",
                                f"{JARS}-tools/*", "org.apache.kafka.connect.cli.ConnectStandalone", worker, connector]) as process:
             try:
                 return measure(process, self.progress[kind], self.options.records)

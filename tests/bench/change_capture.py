@@ -22,6 +22,7 @@ from tests.servers.debezium.engine import PREFIX, Engine
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.mysql_server import CACHE
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 Database = MysqlDatabase | PostgresDatabase
@@ -146,7 +147,7 @@ def store_debezium_positions(database: Database, connectors: dict[str, dict[str,
 
 def drain_with_debezium(properties: dict[str, str], events: int) -> Result:
     warm_up = events // 5
-    command = ["java", f"-Dwarm.up={warm_up}", "-cp", f"{CACHE}/debezium/*", str(Path(__file__).parent / "debezium/CountChanges.java"),
+    command = [JAVA, f"-Dwarm.up={warm_up}", "-cp", f"{CACHE}/debezium/*", str(Path(__file__).parent / "debezium/CountChanges.java"),
                str(events), *(f"{name}={value}" for name, value in properties.items())]
     done = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     if done.returncode != 0:

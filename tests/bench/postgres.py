@@ -5,7 +5,7 @@ Every reader decodes the same WAL from its own slot. Sluice writes JSON to its l
 file, and Debezium builds JSON and discards it. Debezium is timed from its first event; the others include start-up.
 
 To include Debezium:
-  mvn -f tests/bench/debezium/pom.xml dependency:copy-dependencies -DoutputDirectory="$PWD/build/debezium"
+  mvn -f tests/bench/debezium/pom.xml validate dependency:copy-dependencies -DoutputDirectory="$PWD/build/debezium"
 """
 import argparse
 import subprocess
@@ -16,6 +16,7 @@ from pathlib import Path
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres
+from tests.support.toolchains import JAVA
 
 ROOT = Path(__file__).resolve().parents[2]
 COLUMNS = "(id bigint PRIMARY KEY, account int, amount numeric(12, 2), at timestamptz, note text)"
@@ -75,7 +76,7 @@ class Benchmark:
             database.port={self.server.env["PGPORT"]} database.dbname=postgres plugin.name=pgoutput slot.name=debezium publication.name=p
             snapshot.mode=no_data converter.schemas.enable=false poll.interval.ms=10 max.batch.size=5000
             max.queue.size=20000""".split()
-        command = ["java", "-cp", f"{jars}/*", str(ROOT / "tests/bench/debezium/CountChanges.java"), str(rows), *properties]
+        command = [JAVA, "-cp", f"{jars}/*", str(ROOT / "tests/bench/debezium/CountChanges.java"), str(rows), *properties]
         return float(subprocess.check_output(command, env=self.server.env, timeout=TIMEOUT_S).split()[-1])
 
     def copy(self) -> float:

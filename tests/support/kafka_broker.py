@@ -8,9 +8,10 @@ from pathlib import Path
 
 from tests.support.certificates import write_certificate
 from tests.support.ports import listens, reserve_port
+from tests.support.toolchains import JAVA
 from tests.support.waiting import happens_within
 
-JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1.1"
+JARS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/kafka-4.1"
 USER = "sluice"
 PASSWORD = "test-password"
 PARTITIONS = 3  # of automatically created topics
@@ -20,7 +21,7 @@ QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 def tool_command(name: str, jvm_options: tuple[str, ...] = QUICK_START, more_jars: tuple[Path, ...] = ()) -> list[str]:
     """The command that runs a class, or a Java source file, with Kafka's clients and tools and the jars in these folders."""
     jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools"), *more_jars) for jar in folder.iterdir()}
-    return ["java", *jvm_options, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name]
+    return [JAVA, *jvm_options, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name]
 
 
 class Broker:
@@ -34,7 +35,7 @@ class Broker:
             raise SystemExit("Apache Kafka is not installed; run tests/servers/kafka/install.sh")
         self.root = root
         self.certificate, self.key, self.config = root / "cert.pem", root / "key.pem", root / "server.properties"
-        self.java = ["java", *jvm_options, f"-Xmx{heap}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
+        self.java = [JAVA, *jvm_options, f"-Xmx{heap}", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", f"{JARS}/*"]
         self.protocols = {"PLAINTEXT": "PLAINTEXT", "SSL": "SSL", "SASL_SSL": "SASL_SSL", "CONTROLLER": "PLAINTEXT", **(listeners or {})}
         self.ports = {name: reserve_port() for name in self.protocols} | ({"PLAINTEXT": port} if port else {})
         self.advertised_ports = {**self.ports, **(advertised_ports or {})}

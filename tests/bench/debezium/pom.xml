@@ -2,11 +2,15 @@
 <!-- Debezium's embedded engine, a peer in tests/bench/postgres.py. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>sluice</groupId>
+  <parent>
+    <groupId>sluice</groupId>
+    <artifactId>test-parent</artifactId>
+    <version>1</version>
+    <relativePath>../../servers/parent-pom.xml</relativePath>
+  </parent>
   <artifactId>debezium-peer</artifactId>
-  <version>1</version>
   <properties>
-    <debezium.version>3.0.8.Final</debezium.version>
+    <debezium.version>3.8.0.Final</debezium.version>
   </properties>
   <dependencies>
     <dependency>

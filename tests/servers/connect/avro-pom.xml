@@ -2,15 +2,19 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>sluice</groupId>
+  <parent>
+    <groupId>sluice</groupId>
+    <artifactId>test-parent</artifactId>
+    <version>1</version>
+    <relativePath>../parent-pom.xml</relativePath>
+  </parent>
   <artifactId>connect-test-avro</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>io.apicurio</groupId>
       <artifactId>apicurio-registry-utils-converter</artifactId>
-      <version>2.6.2.Final</version>
+      <version>2.6.13.Final</version>
     </dependency>
   </dependencies>
 </project>

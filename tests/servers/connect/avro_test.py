@@ -19,6 +19,7 @@ from tests.support.daemon import Daemon
 from tests.support.kafka_broker import QUICK_START
 from tests.support.ports import reserve_port
 from tests.support.schema_registry import call, record, register, registry_url
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 AVRO = "io.confluent.connect.avro.AvroConverter"
@@ -80,7 +81,7 @@ def framed(schema_id, datum):
 
 
 def reference(jobs):
-    command = ["java", *QUICK_START, "-cp", f"{PLUGINS}-avro/*", Path(__file__).with_name("AvroReference.java")]
+    command = [JAVA, *QUICK_START, "-cp", f"{PLUGINS}-avro/*", Path(__file__).with_name("AvroReference.java")]
     done = subprocess.run(command, input="".join(json.dumps(job) + "\n" for job in jobs).encode(), capture_output=True, check=False)
     assert done.returncode == 0, done.stderr.decode()
     return [json.loads(line) for line in re.sub(rb"io\.apicurio\.registry\.utils\.converter\.avro", b"io.confluent.connect.avro", done.stdout).splitlines()]

@@ -7,11 +7,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/connect-plugins # also named in rig.py
 
 "$here/../kafka/install.sh"
-if ! cmp -s "$here/pom.xml" "$target/pom.xml"; then
-  rm -rf "$target"
-  "$here/../kafka/fetch-jars.sh" "$here/pom.xml" "$target"
-  cp "$here/pom.xml" "$target/pom.xml"
-fi
+"$here/../kafka/fetch-jars.sh" "$here/pom.xml" "$target"
 "$here/../kafka/fetch-jars.sh" "$here/avro-pom.xml" "$target-avro" # also named in avro_test.py
 "$here/../kafka/fetch-jars.sh" "$here/jdbc-pom.xml" "$target-jdbc/debezium" # also named in rig.py
 "$here/../kafka/fetch-jars.sh" "$here/mongodb-pom.xml" "$target-mongodb" # also named in rig.py

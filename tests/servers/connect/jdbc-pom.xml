@@ -2,9 +2,13 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>sluice</groupId>
+  <parent>
+    <groupId>sluice</groupId>
+    <artifactId>test-parent</artifactId>
+    <version>1</version>
+    <relativePath>../parent-pom.xml</relativePath>
+  </parent>
   <artifactId>connect-test-jdbc-sink</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>

@@ -19,6 +19,7 @@ from tests.support.kafka_broker import JARS, QUICK_START, Broker
 from tests.support.kafka_listener import LISTENER, bootstrap
 from tests.support.schema_registry import REGISTRY
 from tests.support.server import Server
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 PLUGINS = JARS.with_name("connect-plugins")
@@ -176,7 +177,7 @@ class WorkerProcess(Server):
         jars: dict[str, str] = {}  # the first version of each artifact
         for jar in (jar for folder in self.folders for jar in sorted(folder.glob("*.jar"))):
             jars.setdefault(re.split(r"-\d", jar.name)[0], str(jar))
-        return ["java", *self.jvm_options, "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+        return [JAVA, *self.jvm_options, "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                 "-cp", ":".join([".", *jars.values()]), "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"]
 
     def request(self, method: str, path: str, body: object = None) -> tuple[int, Any]:

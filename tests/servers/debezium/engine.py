@@ -7,13 +7,14 @@ import tempfile
 from pathlib import Path
 
 from tests.support.mysql_server import CACHE
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 PREFIX = "shop"
 
 
 def java(program, *arguments):
-    return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.timezone=UTC", "-cp", f"{CACHE}/debezium/*",
+    return [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Duser.timezone=UTC", "-cp", f"{CACHE}/debezium/*",
             Path(__file__).with_name(program), *arguments]
 
 

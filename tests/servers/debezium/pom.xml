@@ -1,9 +1,13 @@
 <!-- SPDX-License-Identifier: Apache-2.0 -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>sluice</groupId>
+  <parent>
+    <groupId>sluice</groupId>
+    <artifactId>test-parent</artifactId>
+    <version>1</version>
+    <relativePath>../parent-pom.xml</relativePath>
+  </parent>
   <artifactId>debezium-reference</artifactId>
-  <version>1</version>
   <properties>
     <debezium.version>3.7.1.Final</debezium.version>
   </properties>

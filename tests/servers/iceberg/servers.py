@@ -17,6 +17,7 @@ from pathlib import Path
 
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
 from tests.support.server import Server
+from tests.support.toolchains import JAVA
 
 INSTALLED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/iceberg"
 PYTHON = INSTALLED / "python/bin/python"
@@ -40,7 +41,7 @@ class Catalog(Server):
         self.minio = minio
 
     def command(self):
-        return ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Daws.region=us-east-1",
+        return [JAVA, "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx1g", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Daws.region=us-east-1",
                 f"-Daws.accessKeyId={USER}", f"-Daws.secretAccessKey={SECRET}", "-cp", f"{INSTALLED}/classes:{INSTALLED}/jars/*", "Catalog", self.port,
                 self.minio.endpoint]
 

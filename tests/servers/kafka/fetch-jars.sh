@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# fetch-jars.sh POM DIRECTORY: downloads the dependencies of a Maven project, unless the directory exists.
+# fetch-jars.sh POM DIRECTORY: downloads the dependencies of a Maven project, unless the directory already has those of this POM.
 set -euo pipefail
+# shellcheck source=scripts/lib/toolchains.sh
+source "$(dirname "$0")/../../../scripts/lib/toolchains.sh"
 
-[[ ! -d $2 ]] || exit 0
-if ! command -v mvn >/dev/null; then
-  as_root=()
-  ((EUID == 0)) || as_root=(sudo)
-  "${as_root[@]}" apt-get update -qq
-  "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends maven
-fi
+require_toolchain java
+stamp=$2.pom # outside the directory, whose files all go on a class path
+if [[ -d $2 ]] && cmp -s "$1" "$stamp"; then exit 0; fi
+require_toolchain maven
 mkdir -p "$(dirname "$2")"
 staging=$(mktemp -d "$2.XXXXXX")
 trap 'rm -rf "$staging"' EXIT
-cp "$1" "$staging/pom.xml"
-MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
-  org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies -DoutputDirectory="$staging/libs"
+MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --ignore-transitive-repositories --file "$1" \
+  validate dependency:copy-dependencies -DoutputDirectory="$staging/libs"
+rm -rf "$2"
 mv -T "$staging/libs" "$2"
+cp "$1" "$stamp"

@@ -4,10 +4,9 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
-target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-4.1.1 # also named in kafka_broker.py
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-4.1 # also named in kafka_broker.py
 
 missing=()
-command -v java >/dev/null || missing+=(default-jre-headless)
 command -v kcat >/dev/null || missing+=(kcat)
 /usr/bin/python3 -c 'import boto3, pip' 2>/dev/null || missing+=(python3-boto3 python3-pip)
 command -v openssl >/dev/null || missing+=(openssl)

@@ -18,6 +18,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.kafka_broker import JARS, QUICK_START
 from tests.support.kafka_listener import KafkaCluster, kafka_address, kcat
 from tests.support.seed import choose_seed
+from tests.support.toolchains import JAVA, JAVAC
 from tests.support.waiting import happens_within, wait_for
 
 HERE = Path(__file__).parent
@@ -38,7 +39,7 @@ class Application:
         self.class_path = ":".join([str(self.root), *(f"{folder}/*" for folder in jars)])
         self.process = None
         self.root.mkdir()
-        subprocess.run(["javac", *(f"-J{option}" for option in QUICK_START), "-proc:none", "-cp", self.class_path, "-d", self.root,
+        subprocess.run([JAVAC, *(f"-J{option}" for option in QUICK_START), "-proc:none", "-cp", self.class_path, "-d", self.root,
                         HERE / f"{name}.java"], check=True)
 
     def arguments(self):
@@ -46,7 +47,7 @@ class Application:
 
     def start(self):
         with self.log.open("a") as log:
-            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", "java", *QUICK_START, "-Xmx384m", f"-Djava.io.tmpdir={self.root}",
+            self.process = subprocess.Popen(["setpriv", "--pdeathsig=KILL", JAVA, *QUICK_START, "-Xmx384m", f"-Djava.io.tmpdir={self.root}",
                                              "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", self.class_path, self.name, self.servers,
                                              self.state, *self.arguments()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             start_new_session=True)
@@ -59,7 +60,7 @@ class Application:
 
 class Flink(Application):
     def __init__(self, cluster, naming):
-        super().__init__(cluster, "FlinkCount", [JARS.parent / "flink-2.2.1"])
+        super().__init__(cluster, "FlinkCount", [JARS.parent / "flink"])
         self.naming = naming
 
     def arguments(self):
@@ -177,7 +178,7 @@ class ExactlyOnce(unittest.TestCase):
 
     def test_kafka_streams(self):
         """Without its state, the application has a new transactional id, so its old transaction must time out."""
-        self.count_through_kills(Application(self.cluster, "StreamsCount", [f"{JARS}-move", JARS]), (*KILLS, "application and its state"))
+        self.count_through_kills(Application(self.cluster, "StreamsCount", [JARS.parent / "kafka-move"]), (*KILLS, "application and its state"))
 
     def test_flink_with_a_new_id_for_each_checkpoint(self):
         self.count_through_kills(Flink(self.cluster, "INCREMENTING"), KILLS)

@@ -1,10 +1,15 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- SPDX-License-Identifier: Apache-2.0 -->
+<!-- Flink stays at 2.2, the latest version for which its Kafka connector is built. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <groupId>sluice</groupId>
+  <parent>
+    <groupId>sluice</groupId>
+    <artifactId>test-parent</artifactId>
+    <version>1</version>
+    <relativePath>../parent-pom.xml</relativePath>
+  </parent>
   <artifactId>kafka-test-flink</artifactId>
-  <version>1</version>
   <packaging>pom</packaging>
   <dependencies>
     <dependency>

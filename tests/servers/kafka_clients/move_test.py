@@ -13,8 +13,9 @@ from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, Ne
 
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import ApiError, Daemon
-from tests.support.kafka_broker import JARS, QUICK_START, Broker, tool_command
+from tests.support.kafka_broker import JARS, QUICK_START, Broker
 from tests.support.kafka_listener import LISTENER, bootstrap
+from tests.support.toolchains import JAVA
 from tests.support.waiting import wait_for
 
 HERE = Path(__file__).parent
@@ -24,7 +25,8 @@ SET_ON_TOPIC = 1
 
 
 def java(name, *arguments):
-    return [*tool_command(name, (*QUICK_START, "-Xmx384m"), (Path(f"{JARS}-move"),)), *arguments]
+    """The command that runs a class with Kafka Streams and MirrorMaker, which are newer than the broker's jars."""
+    return [JAVA, *QUICK_START, "-Xmx384m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", f"{JARS.parent}/kafka-move/*", name, *arguments]
 
 
 def result(futures):

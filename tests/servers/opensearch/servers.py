@@ -10,6 +10,7 @@ from tests.support import server
 from tests.support.catalogue import run
 from tests.support.catalogue_http import Nginx, installed, request
 from tests.support.ports import reserve_port
+from tests.support.toolchains import JAVA
 
 JAVA_OPTIONS = ["-Xms512m", "-Xmx512m", "-XX:+UseSerialGC", "-Xverify:none", *(["-XX:TieredStopAtLevel=1"] if sys.argv[0].endswith("_test.py") else [])]
 
@@ -60,13 +61,13 @@ class SearchServer(server.Server):
 
 
 class OpenSearch(SearchServer):
-    product, version = "opensearch", "2.19.1"
+    product, version = "opensearch", "3.6.0"
 
     def own_settings(self):
         return {"http.port": self.port, "bootstrap.system_call_filter": False}
 
     def command(self):
-        return [*self.as_user, "java", *JAVA_OPTIONS, "-Djava.security.manager=allow",
+        return [*self.as_user, JAVA, *JAVA_OPTIONS, f"-javaagent:{self.home}/agent/opensearch-agent.jar",
                 "-Dlog4j2.disable.jmx=true", f"-Djava.io.tmpdir={self.directory}/tmp", f"-Dopensearch.path.home={self.home}",
                 f"-Dopensearch.path.conf={self.directory}/config", "-Dopensearch.distribution.type=zip", "-cp", f"{self.home}/lib/*",
                 "org.opensearch.bootstrap.OpenSearch"]
@@ -75,7 +76,7 @@ class OpenSearch(SearchServer):
 class Elasticsearch(SearchServer):
     """The distribution lacks the modules for `unsigned_long`, data streams and `GET /`. nginx serves `url`, and answers that request."""
 
-    product, version = "elasticsearch", "8.19.0"
+    product, version = "elasticsearch", "8.19.21"
 
     def __init__(self, directory):
         super().__init__(directory)
@@ -95,7 +96,7 @@ class Elasticsearch(SearchServer):
 
     def command(self):
         (self.directory / "config/jvm.options").write_text("\n".join([*JAVA_OPTIONS, f"-Djava.io.tmpdir={self.directory}/tmp"]))
-        return [*self.as_user, "env", f"ES_JAVA_HOME={Path(shutil.which('java')).resolve().parents[1]}", f"ES_PATH_CONF={self.directory}/config",
+        return [*self.as_user, "env", f"ES_JAVA_HOME={Path(shutil.which(JAVA)).resolve().parents[1]}", f"ES_PATH_CONF={self.directory}/config",
                 f"ES_TMPDIR={self.directory}/tmp", "CLI_JAVA_OPTS=-XX:TieredStopAtLevel=1", "bash", self.home / "bin/elasticsearch"]
 
 

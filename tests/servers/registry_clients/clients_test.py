@@ -22,6 +22,7 @@ from tests.support.access import ADMIN, add_http, make_keys
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.schema_registry import REGISTRY, record, registry_url
+from tests.support.toolchains import NODE
 
 INSTALLED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/registry-clients"
 ORDER = record("shop.Order", id="long")
@@ -51,7 +52,7 @@ class Clients(unittest.TestCase):
     def test_three_languages_share_one_schema(self):
         self.start_with_keys()
         payload = AvroSerializer(self.client(), ORDER)({"id": 7}, value_of("orders"))
-        from_node = json.loads(self.run_client("node", Path(__file__).with_name("client.js"), arguments=[payload.hex()]))
+        from_node = json.loads(self.run_client(NODE, Path(__file__).with_name("client.js"), arguments=[payload.hex()]))
         self.assertEqual(from_node, {"value": {"id": 7}, "hex": payload.hex()})
         self.assertEqual(int(self.run_client(INSTALLED / "go-client")), int.from_bytes(payload[1:5]))
         self.assertEqual(AvroDeserializer(self.client())(payload, value_of("orders")), {"id": 7})

@@ -7,8 +7,9 @@ from pathlib import Path
 
 from tests.support.kafka_broker import JARS, QUICK_START
 from tests.support.server import Server
+from tests.support.toolchains import JAVA
 
-JAVA = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/schema-registry/java"
+INSTALLED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "sluice/schema-registry/java"
 
 
 class Apicurio(Server):
@@ -19,8 +20,8 @@ class Apicurio(Server):
         return f"http://127.0.0.1:{self.port}/apis/ccompat/v6"
 
     def command(self) -> Sequence[object]:
-        return ["java", *QUICK_START, "-Xmx256m", "-Dquarkus.http.host=127.0.0.1", f"-Dquarkus.http.port={self.port}",
-                "-jar", next(JAVA.glob("apicurio/*-runner.jar"))]
+        return [JAVA, *QUICK_START, "-Xmx256m", "-Dquarkus.http.host=127.0.0.1", f"-Dquarkus.http.port={self.port}",
+                "-jar", next(INSTALLED.glob("apicurio/*-runner.jar"))]
 
     def probe(self) -> None:
         urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"{self.url}/subjects", timeout=30).close()
@@ -52,6 +53,6 @@ interval.handling.mode=string
 """)
 
     def command(self) -> Sequence[object]:
-        jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools"), JAVA / "debezium") for jar in folder.iterdir()}
-        return ["java", *QUICK_START, "-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", ":".join(jars.values()),
+        jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools"), INSTALLED / "debezium") for jar in folder.iterdir()}
+        return [JAVA, *QUICK_START, "-Xmx256m", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", ":".join(jars.values()),
                 "org.apache.kafka.connect.cli.ConnectStandalone", "worker.properties", "source.properties"]
