@@ -7,12 +7,5 @@ export SLUICE_LINT_CACHE=${SLUICE_LINT_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/sl
 venv=$SLUICE_LINT_CACHE/venv
 
 mkdir -p "$SLUICE_LINT_CACHE"
-(
-  flock 9
-  if ! cmp -s "$scripts/lint-requirements.txt" "$venv/requirements.txt"; then
-    python3 -m venv --clear "$venv"
-    "$venv/bin/pip" install --quiet --disable-pip-version-check -r "$scripts/lint-requirements.txt"
-    cp "$scripts/lint-requirements.txt" "$venv/requirements.txt"
-  fi
-) 9>"$SLUICE_LINT_CACHE/lock"
+flock "$SLUICE_LINT_CACHE/lock" "$scripts/../tests/servers/pip-install.sh" "$venv" "$scripts/lint-requirements.txt"
 PATH=$venv/bin:$PATH exec python3 "$scripts/lib/lint.py" "$@"

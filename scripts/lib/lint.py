@@ -14,6 +14,7 @@ import tidy
 
 ROOT = Path(__file__).resolve().parents[2]
 FIRST_RELEASE = "c36166b"
+OLDEST_PYTHON = "3.11"  # Debian 12's, which runs the shipped code and the test kit
 NEEDS_ARROW = "connectors/lib/parquet/arrow"  # clang-tidy cannot parse it without Arrow's headers, which are optional
 NEEDS_PYICEBERG = "connectors/sinks/iceberg_sink"  # the check `iceberg` runs mypy on it
 
@@ -62,7 +63,7 @@ def check_format(files: list[Path]) -> bool:
 
 def check_types(scripts: list[Path], *options: str) -> bool:
     # Older modules have no annotations: mypy follows imports into them without reporting, and allows calls to them.
-    mypy = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules", *options]
+    mypy = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules", f"--python-version={OLDEST_PYTHON}", *options]
     os.environ["MYPYPATH"] = "scripts/lib:sdk/python"
     return run(mypy, scripts)
 

@@ -3,12 +3,8 @@
 # Installs Schemathesis from PyPI into the user's cache. Safe to run again.
 set -euo pipefail
 
+here=$(dirname "$0")
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schemathesis # also named in openapi_test.py
-requirements=$(dirname "$0")/requirements.txt
 
-if ! cmp -s "$requirements" "$target/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear "$target"
-  "$target/bin/pip" install --quiet --disable-pip-version-check --no-compile --requirement "$requirements"
-  cp "$requirements" "$target/requirements.txt"
-fi
+"$here/../pip-install.sh" "$target" "$here/requirements.txt" --no-compile
 echo "Schemathesis is in $target"

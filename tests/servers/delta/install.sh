@@ -6,9 +6,5 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/delta # also named in lake.py
 
-if ! cmp -s "$here/requirements.txt" "$target/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear "$target"
-  "$target/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
-  cp "$here/requirements.txt" "$target"
-fi
+"$here/../pip-install.sh" "$target" "$here/requirements.txt"
 echo "delta-rs is in $target"

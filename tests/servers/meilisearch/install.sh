@@ -14,9 +14,5 @@ if [[ ! -x $target/bin/meilisearch ]]; then
   "$conda" create --yes --quiet --prefix "$target" --override-channels --channel conda-forge meilisearch=1.5.1
 fi
 
-if ! cmp -s "$here/requirements.txt" "$target/client/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear "$target/client"
-  "$target/client/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
-  cp "$here/requirements.txt" "$target/client"
-fi
+"$here/../pip-install.sh" "$target/client" "$here/requirements.txt"
 echo "Meilisearch is in $target"

@@ -6,11 +6,7 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/parquet-tools # also named in python.sh
 
-if ! cmp -s "$here/requirements.txt" "$target/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear --system-site-packages "$target" # for Debian's boto3 and Avro
-  "$target/bin/pip" install --quiet --disable-pip-version-check --no-compile --no-deps --requirement "$here/requirements.txt"
-  cp "$here/requirements.txt" "$target/requirements.txt"
-fi
+"$here/../pip-install.sh" --with-system "$target" "$here/requirements.txt" --no-compile --no-deps # for Debian's boto3 and Avro
 # No build finds the library in this prefix by itself, so the other tests behave the same with and without it.
 "$here/../../../scripts/build-parquet.sh" "$here/../../../build/parquet/prefix"
 echo "DuckDB and pyarrow are in $target"

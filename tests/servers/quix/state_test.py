@@ -3,7 +3,6 @@
 import os
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -13,13 +12,13 @@ from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
-PACKAGES = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "sluice/quix"
+PYTHON = Path(os.environ.get("XDG_CACHE_HOME", Path.home() / ".cache")) / "sluice/quix/bin/python"
 KEYS = "abcde"
 
 
 class QuixState(unittest.TestCase):
     def setUp(self):
-        self.assertTrue(PACKAGES.is_dir(), "run tests/servers/quix/install.sh")
+        self.assertTrue(PYTHON.exists(), "run tests/servers/quix/install.sh")
         self.daemon = self.enterContext(Daemon(BUILD, settings=LISTENER)).start()
         for topic in "clicks", "counts":
             self.daemon.post("topics", name=f"kafka/{topic}", partitions=2)
@@ -35,8 +34,8 @@ class QuixState(unittest.TestCase):
         """Adds two clicks of each key, and runs the application without local state until each key has been counted `total` times."""
         kcat(bootstrap(self.daemon), "-P", "-t", "clicks", "-K:", stdin="".join(f"{key}:click\n" for key in KEYS * 2).encode())
         with tempfile.TemporaryDirectory() as state_dir:
-            command = [sys.executable, Path(__file__).with_name("counter.py"), bootstrap(self.daemon), state_dir]
-            with subprocess.Popen(command, env=os.environ | {"PYTHONPATH": str(PACKAGES)}) as app:
+            command = [PYTHON, Path(__file__).with_name("counter.py"), bootstrap(self.daemon), state_dir]
+            with subprocess.Popen(command) as app:
                 try:
                     eventually(lambda: app.poll() is not None or sum(map(len, self.counts().values())) >= total * len(KEYS), "the counts", 180)
                     app.terminate()

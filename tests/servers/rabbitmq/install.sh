@@ -14,10 +14,5 @@ erlang=$cache/debian-rabbitmq-server/usr/lib/erlang
 # Debian's start scripts ignore the variable that relocates Erlang.
 sed -i --follow-symlinks "s|ROOTDIR=/usr/lib/erlang|ROOTDIR=\$ERL_ROOTDIR|" "$erlang"/bin/erl "$erlang"/erts-*/bin/erl
 
-if ! cmp -s "$here/requirements.txt" "$target/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear "$target"
-  "$target/bin/pip" download --quiet --disable-pip-version-check --dest "$target/wheels" --requirement "$here/requirements.txt"
-  "$target/bin/pip" install --quiet --disable-pip-version-check --no-index --find-links "$target/wheels" --requirement "$here/requirements.txt"
-  cp "$here/requirements.txt" "$target"
-fi
+"$here/../pip-install.sh" --keep-wheels "$target" "$here/requirements.txt"
 echo "pika is in $target"

@@ -8,11 +8,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schema-registry # also named in python.sh and servers.py
 mkdir -p "$target"
 
-if ! cmp -s "$here/requirements.txt" "$target/venv/requirements.txt"; then
-  /usr/bin/python3 -m venv --clear "$target/venv"
-  "$target/venv/bin/pip" install --quiet --disable-pip-version-check --no-compile --requirement "$here/requirements.txt"
-  cp "$here/requirements.txt" "$target/venv/requirements.txt"
-fi
+"$here/../pip-install.sh" "$target/venv" "$here/requirements.txt" --no-compile
 
 if ! cmp -s "$here/pom.xml" "$target/java/pom.xml"; then
   if ! command -v mvn >/dev/null; then

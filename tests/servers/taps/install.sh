@@ -3,13 +3,12 @@
 # Installs two Singer taps and two Airbyte sources from PyPI into the user's cache, one environment per list of requirements. Safe to run again.
 set -euo pipefail
 
+here=$(dirname "$0")
 root=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/taps # also named in real_test.py
 
-for requirements in "$(dirname "$0")"/requirements/*.txt; do
-  target=$root/$(basename "$requirements" .txt)
-  cmp -s "$requirements" "$target/requirements.txt" && continue
-  /usr/bin/python3 -m venv --clear "$target"
-  "$target/bin/pip" install --quiet --disable-pip-version-check --no-compile --no-deps --requirement "$requirements"
-  cp "$requirements" "$target/requirements.txt"
+"$here/../pip-install.sh" "$root/meltano" "$here/requirements/meltano.txt" --no-compile --no-deps
+# These pin NumPy 1 and Pendulum 2, which do not support Python 3.14.
+for name in airbyte pipelinewise; do
+  "$here/../pip-install.sh" --debian "$root/$name" "$here/requirements/$name.txt" --no-compile --no-deps
 done
 echo "The taps are in $root"
