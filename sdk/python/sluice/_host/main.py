@@ -22,6 +22,7 @@ from .plugin import BadPlugin, Plugin, id_of, kind_of
 from .server import Server
 
 _RESPONSE_FD = 3
+_SYS_PIDFD_OPEN = 434  # on x86-64 and on ARM
 _STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 
 
@@ -86,9 +87,21 @@ def _inspect(mode: str, file: Path, arguments: list[str]) -> dict[str, Any]:
     return _try(plugin, mode, arguments[0], arguments[1], int(arguments[2]), given)
 
 
+def _pidfd_open(pid: int) -> int:
+    """A Python that was built with old kernel headers, such as conda-forge's, has no os.pidfd_open."""
+    if hasattr(os, "pidfd_open"):
+        return os.pidfd_open(pid)
+    import ctypes
+
+    descriptor: int = ctypes.CDLL(None, use_errno=True).syscall(*map(ctypes.c_long, (_SYS_PIDFD_OPEN, pid, 0)))
+    if descriptor < 0:
+        raise OSError(ctypes.get_errno(), f"pidfd_open: {os.strerror(ctypes.get_errno())}")
+    return descriptor
+
+
 def _end_descendants_with_this_process() -> None:
     """The kernel kills this process with the daemon, but not the processes that the connector starts. A watcher kills their group."""
-    this_process = os.pidfd_open(os.getpid())
+    this_process = _pidfd_open(os.getpid())
     if os.fork() == 0:
         try:
             os.closerange(0, this_process)
@@ -131,7 +144,10 @@ def _serve(file: Path, memory_bytes_max: int) -> None:
 
 def main(arguments: list[str]) -> NoReturn:
     """Ends the process without waiting for the connector's threads or exit handlers, which may hang."""
-    faulthandler.enable()
+    if sys.version_info >= (3, 14):
+        faulthandler.enable(c_stack=False)  # the C frames would push Python's out of the end of stderr, which the daemon reports
+    else:
+        faulthandler.enable()
     version, mode, file, *rest = arguments
     status = 0
     try:
