@@ -25,7 +25,7 @@ std::string_view python_search_path() {
 
 // Every word of the import statements. Those that name no file do no harm.
 std::set<std::string> python_import_words(std::string_view source) {
-  static const RE2 kStatement(R"((^(\xEF\xBB\xBF)?|[:;])\s*(import|from)[\s\\])", RE2::Latin1);
+  static const RE2 kStatement(R"((^(\xEF\xBB\xBF)?|[:;])\s*(lazy[\s\\]+)?(import|from)[\s\\])", RE2::Latin1);
   static const RE2 kWord(R"(([\w\x80-\xFF]+))", RE2::Latin1);
   std::set<std::string> words;
   for (bool continues = false; !source.empty();) {

@@ -424,6 +424,21 @@ def produced(result: object) -> Iterator[object]:
                          "return the record, a list of records, or [] to drop it")
 
 
+def signature_of(function: Callable[..., object]) -> inspect.Signature:
+    """From Python 3.14 on, an annotation may use a name that only a type checker imports."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+        return inspect.signature(function, annotation_format=annotationlib.Format.STRING)
+    return inspect.signature(function)
+
+
+def fork_by_default() -> None:
+    """Python 3.14 made forkserver the default, whose processes cannot import the script. set_start_method would fail the script's own call."""
+    if sys.version_info >= (3, 14):
+        import multiprocessing
+        multiprocessing.context._default_context._default_context = multiprocessing.get_context("fork")
+
+
 class UncachedLoader(machinery.SourceFileLoader):
     def get_code(self, fullname: str) -> types.CodeType:
         return compile(self.get_data(self.path), self.path, "exec", dont_inherit=True)
@@ -457,6 +472,7 @@ class Script:
         hard = resource.getrlimit(resource.RLIMIT_DATA)[1]
         wanted = self.setup["memory_bytes"]
         resource.setrlimit(resource.RLIMIT_DATA, (wanted if hard == resource.RLIM_INFINITY else min(wanted, hard), hard))
+        fork_by_default()
         decimal.DefaultContext.prec = decimal.getcontext().prec = DECIMAL_DIGITS
         directory = os.path.dirname(self.path)
         os.chdir(directory)
@@ -480,7 +496,7 @@ class Script:
             raise UsageError(f"it has no function {name}; write `def {name}(record):`, or set \"function\"")
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
             raise UsageError(f"{name} must not be async")
-        signature = inspect.signature(function)
+        signature = signature_of(function)
         has_settings = self.setup["settings"] is not None or "settings" in signature.parameters
         extra = {"settings": self.setup["settings"] or {}} if has_settings else {}
         try:
@@ -566,7 +582,10 @@ def main() -> None:
     if sys.version_info[:2] < (3, 9):
         channel.exchange(f"{sys.executable} is older than Python 3.9".encode())
     # Both handlers print the traceback and then let the signal end the process, even while it runs C code.
-    faulthandler.enable(all_threads=False)
+    if sys.version_info >= (3, 14):
+        faulthandler.enable(all_threads=False, c_stack=False)  # the daemon reports only the last traceback
+    else:
+        faulthandler.enable(all_threads=False)
     faulthandler.register(signal.SIGALRM, all_threads=False, chain=True)
     # The daemon needs this process while it drains. Unlike SIG_IGN, a handler ends at exec. A forked child gets the default too.
     stops, mask = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP), signal.pthread_sigmask

@@ -6,10 +6,19 @@ import dis
 import functools
 import inspect
 import itertools
+import sys
 import textwrap
 import types
 from collections.abc import Iterator, Sequence
 from typing import Any
+
+
+def _signature(function: types.FunctionType) -> inspect.Signature:
+    """From Python 3.14 on, an annotation may use a name that only a type checker imports."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+        return inspect.signature(function, annotation_format=annotationlib.Format.STRING)
+    return inspect.signature(function)
 
 
 def is_hook(connector: type, name: str) -> bool:
@@ -18,7 +27,7 @@ def is_hook(connector: type, name: str) -> bool:
     if not inspect.isfunction(method):
         return False
     try:
-        inspect.signature(method).bind(None)
+        _signature(method).bind(None)
     except TypeError:
         return False
     return True

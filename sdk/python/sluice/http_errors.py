@@ -112,6 +112,8 @@ def _error_body(error: Any, response: Any) -> bytes:
         vars(error)["_sluice_body"] = b""
         with contextlib.suppress(Exception):
             vars(error)["_sluice_body"] = bytes(response.read(_BODY_BYTES_READ) if response is error else response.content)
+            if response is error:
+                error.close()  # or Python 3.14 warns about the open connection
     body: bytes = vars(error)["_sluice_body"]
     return body
 

@@ -17,7 +17,7 @@ from .exact_json import to_json
 from .headers import SCHEMA_HEADER, WHOLE_ROW_HEADER
 from .records import Format, Record
 
-_RFC_3339 = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt ](\d\d:\d\d):([0-5]\d|60)(?:\.(\d+))? ?([Zz]|[+-]\d\d(?::?[0-5]\d)?)?)?", re.ASCII)
+_RFC_3339 = re.compile(r"(\d{4}-\d\d-\d\d)(?:[Tt ]((?:[01]\d|2[0-3]):\d\d):([0-5]\d|60)(?:\.(\d+))? ?([Zz]|[+-]\d\d(?::?[0-5]\d)?)?)?", re.ASCII)
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _REJECTED = "record.rejected"
 

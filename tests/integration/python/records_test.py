@@ -68,7 +68,7 @@ class Shapes(unittest.TestCase):
 
     def test_a_record_without_the_shape_is_a_dead_letter(self):
         bad = [({}, "key field"), ({"id": None}, "key field"), ({"id": [1]}, "key field"), ([1], "not a JSON object"), ("{", "not JSON"),
-               *(({"id": 1, "at": at}, "time field") for at in ("yesterday", "1772366400", "2026-02-30", True, {}, 10**19))]
+               *(({"id": 1, "at": at}, "time field") for at in ("yesterday", "1772366400", "2026-02-30", "2026-03-01T24:00:30Z", True, {}, 10**19))]
         driver = read(sluice.Rows(key="id", time="at"), *(value for value, _ in bad), {"id": 2})
         self.assertEqual([record.key for record in driver.records], [b"2"])
         for (_, error), (_, reason) in zip(driver.dead_letters, bad, strict=True):

@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import sqlite3
 import subprocess
+import sys
 import tempfile
 import textwrap
 import unittest
@@ -254,6 +255,14 @@ class Methods(WithFolder):
         calls = []
         with start(Chunked, disconnect=lambda self: calls.append("disconnect"), write_blocks=lambda *_: None) as driver:
             self.assertTrue(driver.sink.takes_blocks())
+        self.assertEqual(calls, ["disconnect"])
+
+    def test_the_annotations_of_a_hook_are_not_evaluated(self):
+        calls = []
+        names = {"calls": calls} | ({"Unimported": None} if sys.version_info < (3, 14) else {})
+        exec("def disconnect(self) -> Unimported: calls.append('disconnect')", names)
+        with start(Chunked, disconnect=names["disconnect"]):
+            pass
         self.assertEqual(calls, ["disconnect"])
 
     def test_a_coroutine_is_refused(self):

@@ -9,7 +9,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 
 _DEFINES_CONNECTOR = re.compile(rb"^(class \w+\([^)]*(Source|Sink)\b|CONNECTORS\b)", re.MULTILINE)
-_IMPORTS_SDK = re.compile(rb"^(import|from) sluice\b", re.MULTILINE)
+_IMPORTS_SDK = re.compile(rb"^(lazy )?(import|from) sluice\b", re.MULTILINE)
 
 
 def is_plugin(file: Path) -> bool:

@@ -339,6 +339,27 @@ TEST_F(Python, FindsTheModulesBesideTheScript) {
               testing::UnorderedElementsAre(folder_ / "step.py", folder_ / "rates.py", folder_ / "units.py", folder_ / "shop/tax.py"));
 }
 
+TEST_F(Python, FindsLazyImports) {
+  write("step.py", "lazy import rates\nlazy from units import gram\n");
+  for (const char* const name : {"rates.py", "units.py"}) write(name, "");
+  EXPECT_THAT(python_script_files(folder_ / "step.py"),
+              testing::UnorderedElementsAre(folder_ / "step.py", folder_ / "rates.py", folder_ / "units.py"));
+}
+
+TEST_F(Python, DoesNotEvaluateAnnotations) {
+  check(script("import sys\nif sys.version_info < (3, 14): Record = None\ndef transform(r: Record) -> Record:\n  return r\n"),
+        {{"1", "1"}});
+}
+
+TEST_F(Python, AProcessPoolRunsTheScriptsFunctions) {
+  for (const std::string choice : {"", "multiprocessing.set_start_method('fork')"}) {
+    check(script("import concurrent.futures, multiprocessing\n" + choice +
+                 "\ndef double(n): return 2 * n\ndef transform(r):\n  with concurrent.futures.ProcessPoolExecutor(1) as pool:\n"
+                 "    return r.copy(value=pool.submit(double, r.value['n']).result())\n"),
+          {{"{`n`:2}", "4"}});
+  }
+}
+
 TEST_F(Python, IgnoresStaleByteCodeOfAHelper) {
   write("rates.py", "A = 'old'");
   check(body("import py_compile; py_compile.compile('rates.py'); r.value = 'compiled'"), {{"{}", "compiled"}});
