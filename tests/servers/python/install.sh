@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs pytest and httpx from PyPI into the user's cache, and keeps their wheels for tests that make a new environment. Safe to run again.
+# Installs pytest, httpx and requests from PyPI into the user's cache, and keeps their wheels for tests that make a new environment. Safe to run again.
 set -euo pipefail
 
 here=$(dirname "$0")
