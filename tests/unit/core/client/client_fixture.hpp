@@ -67,7 +67,14 @@ class ClientTest : public ::testing::Test {
 
   // What a SIGKILL now would leave, started as a node of its own.
   void continue_on_a_copy() {
-    std::filesystem::copy(temporary_ / "data", temporary_ / "copy", std::filesystem::copy_options::recursive);
+    // The running node may rename a temporary file during the copy, which must then start again.
+    std::error_code error;
+    wait_until([&] {
+      std::filesystem::remove_all(temporary_ / "copy");
+      std::filesystem::copy(temporary_ / "data", temporary_ / "copy", std::filesystem::copy_options::recursive, error);
+      return error != std::errc::no_such_file_or_directory;
+    });
+    ASSERT_FALSE(error) << error.message();
     stop();
     start("copy");
   }
