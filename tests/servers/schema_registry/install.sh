@@ -7,20 +7,18 @@ set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/schema-registry # also named in python.sh and servers.py
 mkdir -p "$target"
+# shellcheck source=scripts/lib/toolchains.sh
+source "$here/../../../scripts/lib/toolchains.sh"
+require_toolchain java
 
 "$here/../pip-install.sh" "$target/venv" "$here/requirements.txt" --no-compile
 
 if ! cmp -s "$here/pom.xml" "$target/java/pom.xml"; then
-  if ! command -v mvn >/dev/null; then
-    as_root=()
-    ((EUID == 0)) || as_root=(sudo)
-    "${as_root[@]}" apt-get update -qq
-    "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends maven
-  fi
+  require_toolchain maven
   staging=$(mktemp -d "$target/java.XXXXXX")
   trap 'rm -rf "$staging"' EXIT
   cp "$here/pom.xml" "$staging"
-  plugin=org.apache.maven.plugins:maven-dependency-plugin:3.6.1
+  plugin=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
   MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
     "$plugin:copy-dependencies" "$plugin:copy" -Dartifact=io.apicurio:apicurio-registry-app:2.3.1.Final:tar.gz:all \
     -DoutputDirectory="$staging/debezium"
