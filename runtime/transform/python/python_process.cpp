@@ -27,11 +27,16 @@ constexpr std::size_t kPythonTracebackBytesMax = 1000;
 constexpr std::size_t kPythonLogLinesMax = 100;
 constexpr std::chrono::seconds kPythonLogWindow{10};
 
-// Reads the worker from the socket, which keeps the command line short.
-constexpr const char* kPythonBootstrap = R"(import sys; exec(compile(sys.stdin.buffer.read(int(sys.argv[1]))[:-1], "<sluice>", "exec")))";
+// Reads the guard and the worker from the socket, which keeps the command line short. A form feed separates them.
+// `python -c` searches the working directory, where a file could shadow their imports.
+constexpr const char* kPythonBootstrap =
+    R"(import sys; sys.path[:] = filter(None, sys.path); parts = sys.stdin.buffer.read(int(sys.argv[1]))[:-1].split(b"\f"); )"
+    R"(guard = sys.modules["_sluice_guard"] = type(sys)("_sluice_guard"); exec(compile(parts[0], "<sluice>", "exec"), vars(guard)); )"
+    R"(exec(compile(parts[1], "<sluice>", "exec")))";
 
 std::string_view python_worker_source() {
-  return embedded::python_worker().front().contents;
+  static const std::string source = fmt::format("{}\f{}", embedded::python_worker()[0].contents, embedded::python_worker()[1].contents);
+  return source;
 }
 
 }  // namespace
