@@ -108,7 +108,8 @@ set(CPACK_SLUICE_PYTHON ${Python3_EXECUTABLE})
 set(CPACK_SLUICE_COMPONENTS ${CPACK_COMPONENTS_ALL} archive)
 # scikit-build-core installs only this component; see pyproject.toml.
 if(SKBUILD)
-  install(CODE "execute_process(COMMAND \"${Python3_EXECUTABLE}\" -B \"${CMAKE_CURRENT_SOURCE_DIR}/archive/stage_wheel.py\"
+  install(CODE "set(ENV{SLUICE_CMAKE} \"${CMAKE_COMMAND}\")
+    execute_process(COMMAND \"${Python3_EXECUTABLE}\" -B \"${CMAKE_CURRENT_SOURCE_DIR}/archive/stage_wheel.py\"
     \"${CMAKE_BINARY_DIR}\" \"${SKBUILD_DATA_DIR}\" ${CPACK_SLUICE_COMPONENTS} COMMAND_ERROR_IS_FATAL ANY)" COMPONENT wheel EXCLUDE_FROM_ALL)
 endif()
 include(CPack)

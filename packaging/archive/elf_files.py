@@ -17,7 +17,9 @@ AVOIDABLE_VERSIONS = {
 def run(*command: str | Path, **environment: str) -> str:
     # The scripts download with Debian's pip. A wheel's build environment can hide it through PATH and PYTHONPATH.
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("LD_") and name != "PYTHONPATH"}
-    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C", "PATH": f"/usr/bin:{os.environ['PATH']}"} | environment)
+    # Debian's CMake is too old, so the one that runs the packaging comes first.
+    path = f"{Path(os.environ['SLUICE_CMAKE']).parent}:/usr/bin:{os.environ['PATH']}"
+    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C", "PATH": path} | environment)
 
 
 def programs(root: Path) -> list[Path]:
