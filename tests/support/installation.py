@@ -9,7 +9,8 @@ import tempfile
 
 
 def _cache_entry(build, name):
-    text = open(os.path.join(build, "CMakeCache.txt"), encoding="utf-8").read()
+    with open(os.path.join(build, "CMakeCache.txt"), encoding="utf-8") as file:
+        text = file.read()
     found = re.search(rf"^{name}:\w+=(.*)$", text, re.MULTILINE)
     return found.group(1) if found else ""
 

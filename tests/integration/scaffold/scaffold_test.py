@@ -93,7 +93,7 @@ class World:
 
 
 def tests_passed(output):
-    return int(re.search(r"100% tests passed, 0 tests failed out of (\d+)", output).group(1))
+    return int(re.search(r"100% tests passed(?:, 0 tests failed)? out of (\d+)", output).group(1))
 
 
 def follow(root, prefix, compiler, connector):
