@@ -70,6 +70,8 @@ def _build(project: Project, target: Path, sdk_metadata: str) -> dict[str, Any]:
         copy.chmod((0o755 if mode & stat.S_IXUSR else 0o644) & (0o700 if is_private else 0o777))
     environment = target / ".venv"
     venv.create(environment, symlinks=True)
+    for script in environment.glob("bin/[Aa]ctivate*"):
+        script.chmod(0o644)  # venv copies the mode of the interpreter's files, which conda-forge makes group-writable
     if requirements := _requirements(project, files):
         _install_packages(environment, requirements, sdk_metadata)
     warnings = []
