@@ -2,6 +2,7 @@
 // A source's instance actions, and its wait for sinks that are too far behind.
 #include <fmt/format.h>
 
+#include "runtime/pipeline/disk/disk_budget.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/health/resource_report.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
