@@ -28,7 +28,8 @@ std::strong_ordering Decimal::operator<=>(const Decimal& other) const {
   if (digits.empty() || other.digits.empty()) return digits.size() <=> other.digits.size();
   auto order = exponent + std::ssize(digits) <=> other.exponent + std::ssize(other.digits);
   if (std::is_eq(order)) order = digits <=> other.digits;
-  return negative ? 0 <=> order : order;
+  if (!negative || std::is_eq(order)) return order;
+  return std::is_lt(order) ? std::strong_ordering::greater : std::strong_ordering::less;
 }
 
 std::optional<std::string> normalize_number(std::string_view text) {
