@@ -2,13 +2,12 @@
 """Turns JSON records into a typed Arrow table, for a sink whose library takes one. It needs pyarrow."""
 import importlib
 import itertools
-import json
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any, NamedTuple
 
 from .context import Context
 from .errors import RecordError
-from .exact_json import to_json
+from .exact_json import load_each, to_json
 from .headers import COLUMNS_HEADER
 from .mirror.plain import Misfit, OtherColumns, RowDecoder, infer_types, original_column
 from .mirror.values import Storage, StoredColumn, loader
@@ -192,7 +191,7 @@ def _rows_of_one_description(records: Sequence[SinkRecord], schema: Any, target:
         lines, misfits = decode()
     if b"" in lines:
         raise RecordError("record.invalid_payload", "the payload is nested too deeply, or is not valid Unicode")
-    rows = json.loads(b"[%s]" % b",".join(lines))
+    rows = load_each(lines)
     for index, misfit in ((index, misfit) for index, found in misfits.items() for misfit in found):
         field, original = schema.field(misfit.column), original_column(misfit.column)
         if not misfit.is_respelled and (not misfit.is_rounded or _storage(field.type).kind in _NEVER_ROUNDED):

@@ -3,14 +3,26 @@
 import datetime
 import json
 import math
+import re
 import sys
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any
 
 # The standard encoder cannot write a Decimal, so one becomes a string between these marks, which are then removed with its quotes.
 _NUMBER = uuid.uuid4().hex
+# Other JSON has its own marks, because the encoder's escapes must be undone too.
+_RAW = uuid.uuid4().hex
+_MARKED_RAW = re.compile(f'"{_RAW}(.*?){_RAW}"')
+
+
+@dataclass(frozen=True, slots=True)
+class RawJson:
+    """Text that the caller knows to be one JSON value. `to_json` copies it without checking it."""
+
+    text: str
 
 
 class JsonValueError(ValueError):
@@ -53,7 +65,15 @@ def _parse_finite_float(text: str) -> float:
 from_plain_json = json.JSONDecoder(parse_float=_parse_finite_float, parse_constant=_reject_constant).decode
 
 
+def load_each(texts: Iterable[bytes]) -> list[Any]:
+    """Like json.loads for each text, but with one call of the parser. Each text must be exactly one value."""
+    loaded: list[Any] = json.loads(b"[%s]" % b",".join(texts))
+    return loaded
+
+
 def _convert(value: object) -> object:
+    if isinstance(value, RawJson):
+        return f"{_RAW}{value.text}{_RAW}"
     if isinstance(value, Decimal):
         if not value.is_finite():
             raise ValueError(f"{value} is not valid JSON")
@@ -70,13 +90,26 @@ def _convert(value: object) -> object:
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_convert).encode
 
 
+def to_json_text(value: object) -> str:
+    """Like `to_json`, but a lone surrogate stays, and the json module's errors are not converted."""
+    text = _encode(value)
+    if _NUMBER in text:
+        text = text.replace(f'"{_NUMBER}', "").replace(f'{_NUMBER}"', "")
+    if _RAW in text:
+        text = _MARKED_RAW.sub(lambda raw: json.loads(f'"{raw[1]}"') if "\\" in raw[1] else raw[1], text)
+    return text
+
+
 def to_json(value: object) -> bytes:
     """Returns compact JSON in UTF-8. A Decimal is written as a number, and a date, time or UUID as a string. NaN raises ValueError."""
     try:
-        text = _encode(value)
+        text = to_json_text(value)
     except (ValueError, RecursionError) as error:
         raise JsonValueError("NaN and Infinity are not valid JSON" if "Out of range float" in str(error) else str(error)) from None
-    if _NUMBER in text:
-        text = text.replace(f'"{_NUMBER}', "").replace(f'{_NUMBER}"', "")
     # UTF-8 has no lone surrogates. Their backslash form is also their JSON escape.
     return text.encode(errors="backslashreplace")
+
+
+def merge_objects(*objects: bytes) -> bytes:
+    """Returns an object with the members of these compact objects, in their order."""
+    return b"{%s}" % b",".join(each[1:-1] for each in objects if each != b"{}")

@@ -9,6 +9,7 @@ from datetime import timedelta
 from decimal import Decimal
 
 import sluice
+from sluice.exact_json import RawJson, merge_objects
 from sluice.json_response import parse_json_response
 from sluice.testing import SinkDriver, SourceDriver
 
@@ -85,6 +86,16 @@ def written_row(payload, *headers):
 
 def id_of_tombstone(key):
     return sluice.SinkRecord(0, key.encode(), None).key_id()
+
+
+class WrittenJson(unittest.TestCase):
+    def test_raw_json_is_copied_among_other_values(self):
+        texts = ["1.10e+400", r'{"a\"b":["\\","\u00e9é"]}', '""', "[\n]"]
+        written = sluice.to_json({"raw": [RawJson(text) for text in texts], "text": texts[1], "price": Decimal("19.90")})
+        self.assertEqual(written.decode(), '{"raw":[' + ",".join(texts) + '],"text":' + json.dumps(texts[1], ensure_ascii=False) + ',"price":19.90}')
+
+    def test_merged_objects_keep_the_order_of_their_members(self):
+        self.assertEqual(merge_objects(b"{}", b'{"b":{}}', b"{}", b'{"a":1.0}'), b'{"b":{},"a":1.0}')
 
 
 class Rows(unittest.TestCase):

@@ -8,11 +8,11 @@ import pyarrow.json
 from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 from sluice.blocks import ColumnBuffers
+from sluice.exact_json import load_each
 from sluice.mirror.values import loader
 from sluice.table_schema import Type
 
 from .arrays import arrow_schema
-from .json_value import load_all
 from .values import storage_for
 
 _PARSED = {"boolean": pa.bool_(), "int32": pa.int32(), "date": pa.int32(), "float": pa.float64(), "double": pa.float64(),
@@ -74,5 +74,5 @@ class BulkReader:
     def read_any(self, lines: Sequence[bytes]) -> dict[int, pa.Array]:
         if columns := self.read(b"\n".join(lines), len(lines)):
             return columns
-        rows = load_all(lines)
+        rows = load_each(lines)
         return {field.field_id: _loaded([row.get(name) for row in rows], storage, wanted) for name, field, storage, wanted in self._columns}

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Parses and writes JSON without changing a number, which the json module cannot do."""
 import json
-from collections.abc import Iterable
 from typing import Any
 
 from sluice import RecordError
+from sluice.exact_json import RawJson, to_json_text
 
 
 class Number(str):
@@ -44,28 +44,14 @@ def parse_object(data: bytes, what: str) -> dict[str, Any]:
     return value
 
 
+def _with_raw_numbers(value: Any) -> Any:
+    if isinstance(value, dict):
+        return {name: _with_raw_numbers(item) for name, item in value.items()}
+    if isinstance(value, list):
+        return [_with_raw_numbers(item) for item in value]
+    return RawJson(value) if isinstance(value, Number) else value
+
+
 def to_text(value: Any) -> str:
     """The JSON text of a parsed value."""
-    if isinstance(value, Number):
-        return str(value)
-    if isinstance(value, dict):
-        return "{" + ",".join(f"{to_text(name)}:{to_text(item)}" for name, item in value.items()) + "}"
-    if isinstance(value, list):
-        return "[" + ",".join(map(to_text, value)) + "]"
-    return json.dumps(value, ensure_ascii=False)
-
-
-def encode_object(members: Iterable[tuple[str, bytes]]) -> bytes:
-    """An object whose values are JSON already."""
-    return b"{%s}" % b",".join(b"%s:%s" % (to_text(name).encode(), value) for name, value in members)
-
-
-def merge_objects(*objects: bytes) -> bytes:
-    """An object with the members of these compact objects, in their order."""
-    return b"{%s}" % b",".join(each[1:-1] for each in objects if each != b"{}")
-
-
-def load_all(values: Iterable[bytes]) -> list[Any]:
-    """Like json.loads for each value, but with one call of the parser."""
-    loaded: list[Any] = json.loads(b"[%s]" % b",".join(values))
-    return loaded
+    return str(value) if isinstance(value, Number) else to_json_text(_with_raw_numbers(value))

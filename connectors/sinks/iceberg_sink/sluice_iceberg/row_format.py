@@ -7,11 +7,12 @@ from typing import Any
 import pyarrow as pa
 from pyiceberg.schema import Schema
 from sluice import BlockRows, RecordError
+from sluice.exact_json import merge_objects, to_json
 from sluice.mirror.plain import Misfit, OtherColumns, RowDecoder, original_column
 
 from .bulk import BulkReader
 from .column_types import CHOSEN
-from .json_value import encode_object, merge_objects, to_text
+from .json_value import to_text
 from .message import Later, Message
 from .values import Column, known_part, misfit_error, stored_column
 
@@ -62,8 +63,8 @@ class RowFormat:
         return self._decode_fields(known_part(self.schema.as_struct(), message.fields))
 
     def _decode_fields(self, fields: dict[str, Any]) -> tuple[bytes, Sequence[Misfit]]:
-        members = ((name, Column(self.fields[name]).encode(value)) for name, value in fields.items() if name in self.fields)
-        [line], misfits = self._decoder.decode([encode_object(members)])
+        members = {name: Column(self.fields[name]).encode(value) for name, value in fields.items() if name in self.fields}
+        [line], misfits = self._decoder.decode([to_json(members)])
         if not line:
             raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
         return line, misfits.get(0, ())

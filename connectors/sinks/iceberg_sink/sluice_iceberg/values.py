@@ -7,12 +7,13 @@ from typing import Any
 
 from pyiceberg import types
 from sluice import RecordError
+from sluice.exact_json import RawJson, load_each, to_json
 from sluice.mirror import Storage, StoredColumn
 from sluice.mirror.plain import RowDecoder
 from sluice.mirror.values import loader
 
 from .column_types import PRIMITIVES
-from .json_value import load_all, to_text
+from .json_value import to_text
 
 Row = dict[int, Any]  # by field id
 
@@ -93,18 +94,20 @@ class Column:
 
     def convert_all(self, values: Iterable[Any]) -> list[Any]:
         values = list(values)
-        lines, misfits = self._decoder.decode([b'{"":%s}' % self.encode(value) for value in values])
+        lines, misfits = self._decoder.decode([to_json({"": self.encode(value)}) for value in values])
         if misfits or b"" in lines:
             raise misfit_error(self.field, values[min(misfits) if misfits else lines.index(b"")])
         load = loader(self._stored.storage)
-        return [load(row[""]) if row else None for row in load_all(lines)]
+        return [load(row[""]) if row else None for row in load_each(lines)]
 
-    def encode(self, value: Any) -> bytes:
+    def encode(self, value: Any) -> RawJson:
         """Returns JSON for the decoder, which limits the nesting more than a string column does."""
         try:
-            return to_text(to_text(value) if self._is_string and isinstance(value, dict | list) else value).encode()
+            text = to_text(to_text(value) if self._is_string and isinstance(value, dict | list) else value)
+            text.encode()  # fails for a lone surrogate
         except (UnicodeError, RecursionError):
             raise misfit_error(self.field, value) from None
+        return RawJson(text)
 
 
 def known_part(kind: types.IcebergType, value: Any) -> Any:
