@@ -65,16 +65,13 @@ JsonWriter& JsonWriter::end_array() {
 JsonWriter& JsonWriter::key(std::string_view utf8) {
   check_text(utf8);
   start_member();
-  append_json_string(utf8, out_);
-  out_ += ':';
-  has_key_ = true;
-  return *this;
+  style_.append_string(utf8, out_);
+  return end_key();
 }
 
 JsonWriter& JsonWriter::string(std::string_view utf8) {
   check_text(utf8);
-  next_value();
-  append_json_string(utf8, out_);
+  style_.append_string(utf8, next_value());
   return *this;
 }
 

@@ -11,18 +11,21 @@ constexpr std::size_t kLargeTextBytes = 4U << 20U;
 }  // namespace
 
 TextFile::TextFile(const Options& options)
-    : text_(options.is_array ? "[" : options.header),
-      row_end_(options.is_array ? "" : options.row_end),
-      is_in_array_(options.is_array),
+    : text_(options.is_array ? "" : options.header),
+      row_end_(options.row_end),
       compression_(options.compression),
-      expected_bytes_(options.expected_bytes) {}
+      expected_bytes_(options.expected_bytes) {
+  if (options.is_array) array_.emplace(text_).begin_array();
+}
 
 void TextFile::append(std::string_view row) {
   // Each doubling would hold the text twice. Pages that stay unused cost nothing.
   if (text_.size() >= kLargeTextBytes && text_.capacity() <= expected_bytes_) text_.reserve(expected_bytes_ + kLargeTextBytes);
-  if (is_in_array_) text_ += has_rows_ ? ",\n" : "\n";
-  has_rows_ = true;
-  text_.append(row).append(row_end_);
+  if (array_) {
+    array_->next_value().append("\n").append(row);
+  } else {
+    text_.append(row).append(row_end_);
+  }
 }
 
 std::string TextFile::take_output() {
@@ -39,7 +42,12 @@ std::string TextFile::take_output() {
 }
 
 std::string TextFile::finish(const std::stop_token& stop) {
-  if (std::exchange(is_in_array_, false)) text_ += "\n]\n";
+  if (array_) {
+    text_ += '\n';
+    array_->end_array();
+    text_ += '\n';
+    array_.reset();
+  }
   if (compression_ == Compression::kNone) return std::move(text_);
   std::string out;
   out.reserve(text_.size() / 2);

@@ -2,8 +2,11 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+
+#include <sluice/json_writer.hpp>
 
 #include "connectors/lib/writers/compressor.hpp"
 
@@ -21,6 +24,8 @@ class TextFile {
   };
 
   explicit TextFile(const Options& options);
+  TextFile(const TextFile&) = delete;
+  TextFile& operator=(const TextFile&) = delete;
 
   void append(std::string_view row);
   // Removes the bytes that are complete so far. finish() then returns only the rest.
@@ -36,8 +41,7 @@ class TextFile {
   std::string text_;
   std::size_t taken_bytes_ = 0;
   std::string row_end_;
-  bool is_in_array_;
-  bool has_rows_ = false;
+  std::optional<JsonWriter> array_;  // writes to text_ until the array ends
   Compression compression_;
   std::size_t expected_bytes_;
   std::unique_ptr<Compressor> compressor_;  // an open file needs none before its first output

@@ -25,7 +25,16 @@ class JsonWriter {
   // kUnchecked copies the bytes of names and strings without testing that they are UTF-8.
   enum class Text : bool { kChecked, kUnchecked };
 
+  // Reproduces the bytes that another program writes.
+  struct Style {
+    bool has_space_after_comma = false;
+    bool has_space_after_colon = false;
+    void (*append_string)(std::string_view text, std::string& out) = append_json_string;  // adds the quotes too
+  };
+
   explicit JsonWriter(std::string& out, Text text = Text::kChecked) : out_(out), text_(text) {}
+  // Passes names and strings to the style without testing that they are UTF-8.
+  JsonWriter(std::string& out, const Style& style) : out_(out), text_(Text::kUnchecked), style_(style) {}
 
   JsonWriter& begin_object();
   JsonWriter& end_object();
@@ -66,9 +75,8 @@ class JsonWriter {
   // Like key, for a name that is already a JSON string with its quotes.
   JsonWriter& raw_key(std::string_view quoted) {
     start_member();
-    out_.append(quoted).push_back(':');
-    has_key_ = true;
-    return *this;
+    out_ += quoted;
+    return end_key();
   }
   // Copies the members of a compact JSON object, which may have none, into the open object.
   JsonWriter& raw_members(std::string_view object);
@@ -77,8 +85,8 @@ class JsonWriter {
     if (open_.empty()) return out_;
     if (open_.back() == '{') {
       if (!std::exchange(has_key_, false)) misplaced("a value in an object needs a key");
-    } else if (!std::exchange(is_first_, false)) {
-      out_ += ',';
+    } else {
+      separate();
     }
     return out_;
   }
@@ -88,7 +96,18 @@ class JsonWriter {
   void start_member() {
     if (!open_.ends_with('{')) misplaced("a key needs an open object");
     if (has_key_) misplaced("the last key has no value");
-    if (!std::exchange(is_first_, false)) out_ += ',';
+    separate();
+  }
+  void separate() {
+    if (std::exchange(is_first_, false)) return;
+    out_ += ',';
+    if (style_.has_space_after_comma) out_ += ' ';
+  }
+  JsonWriter& end_key() {
+    out_ += ':';
+    if (style_.has_space_after_colon) out_ += ' ';
+    has_key_ = true;
+    return *this;
   }
   void check_text(std::string_view text) const;
   JsonWriter& begin(char opening);
@@ -96,6 +115,7 @@ class JsonWriter {
 
   std::string& out_;
   Text text_;
+  Style style_;
   std::string open_;      // the opening bracket of each unfinished object and array
   bool is_first_ = true;  // the innermost of them has no member yet
   bool has_key_ = false;  // a key waits for its value

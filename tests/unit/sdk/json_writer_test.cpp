@@ -90,6 +90,19 @@ TEST_F(JsonWriting, RefusesCallsInTheWrongPlace) {
   EXPECT_THROW(json_.end_object(), std::logic_error);
 }
 
+TEST(JsonStyle, SetsTheSpacesAndTheEscapes) {
+  const auto written = [](const JsonWriter::Style& style) {
+    std::string out;
+    JsonWriter(out, style).begin_object().key("a").begin_array().number(1).string("b").end_array().raw_key(R"("c")").null().end_object();
+    return out;
+  };
+  EXPECT_EQ(written({}), R"({"a":[1,"b"],"c":null})");
+  EXPECT_EQ(written({.has_space_after_colon = true}), R"({"a": [1,"b"],"c": null})");
+  EXPECT_EQ(written({.has_space_after_comma = true}), R"({"a":[1, "b"], "c":null})");
+  const auto doubled = [](std::string_view text, std::string& out) { append_json_string(std::string(text).append(text), out); };
+  EXPECT_EQ(written({.append_string = doubled}), R"({"aa":[1,"bb"],"c":null})");
+}
+
 TEST_F(JsonWriting, PayloadThatHoldsJsonIsNested) {
   EXPECT_EQ(payload_json(SLUICE_FORMAT_JSON, " 1.10 "), "1.10");
   EXPECT_EQ(payload_json(SLUICE_FORMAT_TEXT, "{\"id\": 1}\r"), R"({"id":1})");

@@ -20,16 +20,15 @@ ENCODER = r"\b(?:append_json_string|quote_json|json_quoted?|json_of)\("
 PUNCTUATION = r"""["'][\[\]{},:]+["']"""
 JOINED = re.compile(rf"{ENCODER}[^;\n]*(?:\+=? |append\(|push_back\(){PUNCTUATION}|{PUNCTUATION} \+ (?:\w+::)?{ENCODER}"
                     rf"|append_item\(\w+, (?:\w+::)?{ENCODER}|{PUNCTUATION} \+ {PUNCTUATION}\.join\(")
+# A square bracket that is appended on its own. A brace could also belong to a PostgreSQL array.
+BRACKET = re.compile(r"""(?:\+=|push_back\()(?:[^;\n=]*[?:])? ?['"](?:\\n)?[\[\]](?:\\n)?['"]""")
 EXCEPTIONS = {
     "lib/mongodb/document_table.cpp": "text to search for",
     "lib/parquet/block_reader.cpp": "text to search for",
     "lib/readers/container_line.cpp": "text to skip",
-    "sinks/iceberg_sink/sluice_iceberg/json_value.py": "the json module cannot keep the spelling of a number",
     "sinks/iceberg_sink/sluice_iceberg/stored_rows.py": "a PostgreSQL array",
-    "sinks/iceberg_sink/sluice_iceberg/values.py": "one template wraps each value of a column",
     "sinks/influxdb_sink/src/source_point.cpp": "text to search for",
     "sinks/s3_sink/src/connect_value.cpp": "text to search for",
-    "sources/mongodb_source/src/extended_json.cpp": "the spelling of MongoDB's Java driver has spaces",
 }
 
 
@@ -57,7 +56,7 @@ def literals(source: str, token: re.Pattern[str]) -> dict[int, str]:
 
 
 def joining_lines(source: str, token: re.Pattern[str]) -> list[int]:
-    starts = [match.start() for match in JOINED.finditer(source)]
+    starts = [match.start() for pattern in (JOINED, BRACKET) for match in pattern.finditer(source)]
     starts += [start for start, text in literals(source, token).items()
                if is_fragment(text) and not SEARCH.search(source[max(start - 20, 0):start])]
     return sorted({source.count("\n", 0, start) + 1 for start in starts})
@@ -77,7 +76,7 @@ class JsonJoining(unittest.TestCase):
     def test_the_common_ways_are_found(self) -> None:
         for code in ('out = R"({"id":)";', r'out += ",\"id\":";', 'fmt::format(R"({{"id":{}}})", id);', 'fmt::format(R"("{}":)", name);',
                      'fmt::format("[{}]", list);', "append_json_string(id, out += ':');", "out = '[' + quote_json(id);",
-                     "append_item(list, cdc::json_quote(id));"):
+                     "append_item(list, cdc::json_quote(id));", "out += is_object ? '{' : '[';", r'text += "\n]\n";'):
             self.assertEqual(joining_lines(code, CPP_TOKEN), [1], code)
         for code in ("""f'{{"id": {id}}}'""", """'{"id":%s}' % id""", '"[" + ",".join(items) + "]"'):
             self.assertEqual(joining_lines(code, PYTHON_TOKEN), [1], code)

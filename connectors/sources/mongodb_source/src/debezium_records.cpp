@@ -38,7 +38,7 @@ constexpr std::string_view kEnvelopeFields =
     R"("optional":true,"name":"event.block","version":1,"field":"transaction"}])";
 
 void write_document_text(const BsonValue& document, JsonWriter& json) {
-  document.is_document() ? json.string(extended_json(document, JsonFormat::kLegacy, ",")) : json.null();
+  document.is_document() ? json.string(extended_json(document, JsonFormat::kLegacy, Commas::kBare)) : json.null();
 }
 
 void write_number_or_null(const BsonValue& value, JsonWriter& json) {
@@ -123,7 +123,7 @@ std::vector<OutputRecord> debezium_records(const Settings& settings, const BsonV
     json.raw_key(R"("payload")").raw(payload).end_object();
     return out;
   };
-  const std::string id = extended_json(required_field(event, "documentKey")["_id"], JsonFormat::kRelaxed, ",");
+  const std::string id = extended_json(required_field(event, "documentKey")["_id"], JsonFormat::kRelaxed, Commas::kBare);
   std::string key;
   JsonWriter(key, JsonWriter::Text::kUnchecked).begin_object().raw_key(R"("id")").string(id).end_object();
   const OutputRecord tombstone{.topic = settings.route_by_collection ? topic : "", .key = with_schema(kKeyFields, "Key", std::move(key))};

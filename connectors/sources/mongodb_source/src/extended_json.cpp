@@ -13,6 +13,7 @@
 #include <utility>
 
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/calendar.hpp>
 
@@ -64,12 +65,6 @@ void append_java_string(std::string_view text, std::string& out) {
   out += '"';
 }
 
-std::string java_string(std::string_view text) {
-  std::string out;
-  append_java_string(text, out);
-  return out;
-}
-
 // As Double.toString().
 std::string java_double(double number) {
   if (std::isnan(number)) return "NaN";
@@ -92,99 +87,93 @@ std::string iso_instant(std::int64_t unix_ms) {
   return text + 'Z';
 }
 
-std::string tagged(std::string_view tag, std::string_view json) {
-  return fmt::format(R"({{"{}": {}}})", tag, json);
-}
+class ExtendedJsonWriter {
+ public:
+  ExtendedJsonWriter(JsonFormat format, Commas commas, std::string& out)
+      : format_(format),
+        json_(out,
+              {.has_space_after_comma = commas == Commas::kSpaced, .has_space_after_colon = true, .append_string = append_java_string}) {}
 
-struct ExtendedJsonWriter {
-  JsonFormat format;
-  std::string_view comma;
-
-  struct Member {
-    std::string_view name;
-    std::string json;
-  };
-
-  [[nodiscard]] std::string pair(const Member& first, const Member& second) const {
-    return fmt::format(R"({{"{}": {}{}"{}": {}}})", first.name, first.json, comma, second.name, second.json);
+  void write(const BsonValue& value, int depth) {
+    const bson_type_t type = value.raw().value_type;
+    if (type != BSON_TYPE_DOCUMENT && type != BSON_TYPE_ARRAY) {
+      scalar(value, depth);
+      return;
+    }
+    if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
+    value.is_document() ? json_.begin_object() : json_.begin_array();
+    value.for_each_member([&](const BsonValue& member) {
+      if (value.is_document()) json_.key(member.name());
+      write(member, depth + 1);
+    });
+    value.is_document() ? json_.end_object() : json_.end_array();
   }
 
-  [[nodiscard]] std::string number(std::string_view tag, const std::string& digits, bool needs_tag) const {
-    return needs_tag || format == JsonFormat::kCanonical ? tagged(tag, java_string(digits)) : digits;
+ private:
+  // Opens an object. The caller writes the tag's value and ends the object.
+  JsonWriter& tag(std::string_view name) { return json_.begin_object().key(name); }
+
+  JsonWriter& number(std::string_view name, const std::string& digits, bool needs_tag) {
+    return needs_tag || format_ == JsonFormat::kCanonical ? tag(name).string(digits).end_object() : json_.raw(digits);
   }
 
-  [[nodiscard]] std::string typed_text(std::string_view tag, std::string_view text) const {
-    return format == JsonFormat::kSimplified ? java_string(text) : tagged(tag, java_string(text));
+  JsonWriter& typed_text(std::string_view name, std::string_view text) {
+    return format_ == JsonFormat::kSimplified ? json_.string(text) : tag(name).string(text).end_object();
   }
 
-  [[nodiscard]] std::string object_id(const bson_oid_t& id) const {
+  JsonWriter& object_id(const bson_oid_t& id) {
     std::array<char, (2 * sizeof id.bytes) + 1> digits{};
     bson_oid_to_string(&id, digits.data());
     return typed_text("$oid", digits.data());
   }
 
-  [[nodiscard]] std::string decimal(const bson_decimal128_t& value) const {
+  JsonWriter& decimal(const bson_decimal128_t& value) {
     std::array<char, BSON_DECIMAL128_STRING> text{};
     bson_decimal128_to_string(&value, text.data());
     return typed_text("$numberDecimal", text.data());
   }
 
-  [[nodiscard]] std::string date(std::int64_t ms) const {
-    if (format == JsonFormat::kSimplified || (format == JsonFormat::kRelaxed && ms >= 0 && ms < kYear10000Ms))
+  JsonWriter& date(std::int64_t ms) {
+    if (format_ == JsonFormat::kSimplified || (format_ == JsonFormat::kRelaxed && ms >= 0 && ms < kYear10000Ms))
       return typed_text("$date", iso_instant(ms));
-    return tagged("$date", number("$numberLong", std::to_string(ms), format != JsonFormat::kLegacy));
+    tag("$date");
+    return number("$numberLong", std::to_string(ms), format_ != JsonFormat::kLegacy).end_object();
   }
 
-  [[nodiscard]] std::string binary(const bson_value_t& value) const {
+  JsonWriter& binary(const bson_value_t& value) {
     const auto& bytes = value.value.v_binary;
-    std::string data = '"' + base64_encode({reinterpret_cast<const char*>(bytes.data), bytes.data_len}) + '"';
-    if (format == JsonFormat::kSimplified) return data;
-    const std::string type = fmt::format(R"("{:02X}")", static_cast<unsigned>(bytes.subtype));
-    return format == JsonFormat::kLegacy ? pair({"$binary", data}, {"$type", type})
-                                         : tagged("$binary", pair({"base64", data}, {"subType", type}));
+    const std::string data = base64_encode({reinterpret_cast<const char*>(bytes.data), bytes.data_len});
+    if (format_ == JsonFormat::kSimplified) return json_.string(data);
+    const std::string type = fmt::format("{:02X}", static_cast<unsigned>(bytes.subtype));
+    if (format_ == JsonFormat::kLegacy) return tag("$binary").string(data).key("$type").string(type).end_object();
+    return tag("$binary").begin_object().key("base64").string(data).key("subType").string(type).end_object().end_object();
   }
 
-  [[nodiscard]] std::string regex(const std::string& pattern, const std::string& options) const {
-    if (format == JsonFormat::kLegacy) return pair({"$regex", pattern}, {"$options", options});
-    return tagged("$regularExpression", pair({"pattern", pattern}, {"options", options}));
+  JsonWriter& regex(std::string_view pattern, std::string_view options) {
+    if (format_ == JsonFormat::kLegacy) return tag("$regex").string(pattern).key("$options").string(options).end_object();
+    return tag("$regularExpression").begin_object().key("pattern").string(pattern).key("options").string(options).end_object().end_object();
   }
 
-  [[nodiscard]] std::string pointer(std::string_view collection, const bson_oid_t& id) const {
-    const std::string reference = pair({"$ref", java_string(collection)}, {"$id", object_id(id)});
-    return format == JsonFormat::kCanonical ? tagged("$dbPointer", reference) : reference;
+  JsonWriter& pointer(std::string_view collection, const bson_oid_t& id) {
+    if (format_ == JsonFormat::kCanonical) tag("$dbPointer");
+    tag("$ref").string(collection).key("$id");
+    object_id(id).end_object();
+    return format_ == JsonFormat::kCanonical ? json_.end_object() : json_;
   }
 
-  void append(const BsonValue& value, int depth, std::string& out) const {
-    const bson_type_t type = value.raw().value_type;
-    if (type == BSON_TYPE_UTF8) return append_java_string(value.text(), out);
-    if (type != BSON_TYPE_DOCUMENT && type != BSON_TYPE_ARRAY) {
-      out += scalar(value, depth);
-      return;
-    }
-    if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
-    out += value.is_document() ? '{' : '[';
-    value.for_each_member([&, start = out.size()](const BsonValue& member) {
-      if (out.size() > start) out += comma;
-      if (value.is_document()) {
-        append_java_string(member.name(), out);
-        out += ": ";
-      }
-      append(member, depth + 1, out);
-    });
-    out += value.is_document() ? '}' : ']';
-  }
-
-  [[nodiscard]] std::string scalar(const BsonValue& value, int depth) const {
+  JsonWriter& scalar(const BsonValue& value, int depth) {
     const auto& v = value.raw().value;
     switch (value.raw().value_type) {
+      case BSON_TYPE_UTF8:
+        return json_.string(value.text());
       case BSON_TYPE_BOOL:
-        return v.v_bool ? "true" : "false";
+        return json_.boolean(v.v_bool);
       case BSON_TYPE_INT32:
         return number("$numberInt", std::to_string(v.v_int32), false);
       case BSON_TYPE_INT64:
-        return number("$numberLong", std::to_string(v.v_int64), format == JsonFormat::kLegacy);
+        return number("$numberLong", std::to_string(v.v_int64), format_ == JsonFormat::kLegacy);
       case BSON_TYPE_DOUBLE:
-        return number("$numberDouble", java_double(v.v_double), !std::isfinite(v.v_double) && format != JsonFormat::kLegacy);
+        return number("$numberDouble", java_double(v.v_double), !std::isfinite(v.v_double) && format_ != JsonFormat::kLegacy);
       case BSON_TYPE_DECIMAL128:
         return decimal(v.v_decimal128);
       case BSON_TYPE_OID:
@@ -194,43 +183,45 @@ struct ExtendedJsonWriter {
       case BSON_TYPE_BINARY:
         return binary(value.raw());
       case BSON_TYPE_REGEX:
-        return regex(java_string(v.v_regex.regex), java_string(v.v_regex.options));
+        return regex(v.v_regex.regex, v.v_regex.options);
       case BSON_TYPE_TIMESTAMP:
-        return tagged("$timestamp", pair({"t", std::to_string(v.v_timestamp.timestamp)}, {"i", std::to_string(v.v_timestamp.increment)}));
+        tag("$timestamp").begin_object().key("t").number(v.v_timestamp.timestamp).key("i").number(v.v_timestamp.increment);
+        return json_.end_object().end_object();
       case BSON_TYPE_SYMBOL:
         return typed_text("$symbol", {v.v_symbol.symbol, v.v_symbol.len});
       case BSON_TYPE_DBPOINTER:
         return pointer({v.v_dbpointer.collection, v.v_dbpointer.collection_len}, v.v_dbpointer.oid);
       case BSON_TYPE_CODE:
-        return tagged("$code", java_string({v.v_code.code, v.v_code.code_len}));
-      case BSON_TYPE_CODEWSCOPE: {
-        const BsonValue scope(std::string_view(reinterpret_cast<const char*>(v.v_codewscope.scope_data), v.v_codewscope.scope_len));
-        std::string variables;
-        append(scope, depth, variables);
-        return pair({"$code", java_string({v.v_codewscope.code, v.v_codewscope.code_len})}, {"$scope", variables});
-      }
+        return tag("$code").string({v.v_code.code, v.v_code.code_len}).end_object();
+      case BSON_TYPE_CODEWSCOPE:
+        tag("$code").string({v.v_codewscope.code, v.v_codewscope.code_len}).key("$scope");
+        write(BsonValue(std::string_view(reinterpret_cast<const char*>(v.v_codewscope.scope_data), v.v_codewscope.scope_len)), depth);
+        return json_.end_object();
       case BSON_TYPE_UNDEFINED:
-        return tagged("$undefined", "true");
+        return tag("$undefined").boolean(true).end_object();
       case BSON_TYPE_MINKEY:
-        return tagged("$minKey", "1");
+        return tag("$minKey").number(1).end_object();
       case BSON_TYPE_MAXKEY:
-        return tagged("$maxKey", "1");
+        return tag("$maxKey").number(1).end_object();
       default:
-        return "null";
+        return json_.null();
     }
   }
+
+  JsonFormat format_;
+  JsonWriter json_;
 };
 
 }  // namespace
 
-std::string extended_json(const BsonValue& value, JsonFormat format, std::string_view comma) {
+std::string extended_json(const BsonValue& value, JsonFormat format, Commas commas) {
   std::string out;
-  append_extended_json(value, format, comma, out);
+  append_extended_json(value, format, commas, out);
   return out;
 }
 
-void append_extended_json(const BsonValue& value, JsonFormat format, std::string_view comma, std::string& out) {
-  ExtendedJsonWriter{format, comma}.append(value, 0, out);
+void append_extended_json(const BsonValue& value, JsonFormat format, Commas commas, std::string& out) {
+  ExtendedJsonWriter(format, commas, out).write(value, 0);
 }
 
 }  // namespace sluice::mongodb_source

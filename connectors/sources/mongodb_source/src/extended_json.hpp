@@ -19,8 +19,10 @@ constexpr auto enum_names(JsonFormat /*tag*/) {
                                               {"simplified", JsonFormat::kSimplified}});
 }
 
+enum class Commas : bool { kSpaced, kBare };
+
 // A byte that is not UTF-8 becomes U+FFFD. Throws ConnectorError if the BSON is corrupt.
-[[nodiscard]] std::string extended_json(const BsonValue& value, JsonFormat format, std::string_view comma = ", ");
-void append_extended_json(const BsonValue& value, JsonFormat format, std::string_view comma, std::string& out);
+[[nodiscard]] std::string extended_json(const BsonValue& value, JsonFormat format, Commas commas = Commas::kSpaced);
+void append_extended_json(const BsonValue& value, JsonFormat format, Commas commas, std::string& out);
 
 }  // namespace sluice::mongodb_source

@@ -94,7 +94,7 @@ const cdc::Tuple& DocumentRows::row(std::string key, const BsonValue& document) 
     text_ = base64_encode(document.bytes());
   } else {
     text_.clear();
-    append_extended_json(document, settings_.json_format, ",", text_);
+    append_extended_json(document, settings_.json_format, Commas::kBare, text_);
   }
   const auto fits = [this](const auto& bytes_of) {
     return bytes_of(text_) + (2 * bytes_of(key_)) + kEnvelopeBytesMax <= record_bytes_max_;

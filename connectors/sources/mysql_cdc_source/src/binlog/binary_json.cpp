@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
 
 #include "binlog/value_text.hpp"
 #include "binlog/wire_type.hpp"
@@ -38,7 +39,10 @@ constexpr int kPlainDigitsMax = 15;
 
 class JsonPrinter {
  public:
-  JsonPrinter(std::size_t input_bytes, std::string& out) : out_(out), size_max_(out.size() + (input_bytes * kJsonGrowthMax)) {}
+  JsonPrinter(std::size_t input_bytes, std::string& out)
+      : out_(out),
+        json_(out, {.has_space_after_comma = true, .has_space_after_colon = true}),
+        size_max_(out.size() + (input_bytes * kJsonGrowthMax)) {}
 
   void value(JsonTag tag, ByteReader in, int depth) {
     // Offsets that repeat a value could otherwise multiply the output.
@@ -52,23 +56,24 @@ class JsonPrinter {
         return container(in.rest(), tag <= kLargeObject, tag == kLargeObject || tag == kLargeArray ? 4 : 2, depth);
       case kLiteral: {
         const std::uint8_t literal = in.byte();
-        out_ += literal == 0 ? "null" : literal == 1 ? "true" : "false";
+        literal == 0 ? json_.null() : json_.boolean(literal == 1);
         return;
       }
       case kInt16:
       case kInt32:
       case kInt64:
-        out_ += std::to_string(in.little_signed(tag == kInt16 ? 2 : tag == kInt32 ? 4 : 8));
+        json_.number(in.little_signed(tag == kInt16 ? 2 : tag == kInt32 ? 4 : 8));
         return;
       case kUint16:
       case kUint32:
       case kUint64:
-        out_ += std::to_string(in.little(tag == kUint16 ? 2 : tag == kUint32 ? 4 : 8));
+        json_.number(in.little(tag == kUint16 ? 2 : tag == kUint32 ? 4 : 8));
         return;
       case kDouble:
         return real(std::bit_cast<double>(in.little(8)));
       case kString:
-        return text(sized(in));
+        json_.string(sized(in));
+        return;
       case kOpaque: {
         const auto type = static_cast<WireType>(in.byte());
         return opaque(type, ByteReader(sized(in)));
@@ -98,33 +103,17 @@ class JsonPrinter {
       target.take(offset.little(width));
       return target;
     };
-    out_ += is_object ? '{' : '[';
+    is_object ? json_.begin_object() : json_.begin_array();
     for (std::uint64_t i = 0; i < count; ++i) {
-      if (i > 0) out_ += ", ";
       if (is_object) {
         ByteReader key = follow(keys);
-        text(key.take(keys.little(2)));
-        out_ += ": ";
+        json_.key(key.take(keys.little(2)));
       }
       const auto tag = static_cast<JsonTag>(entries.byte());
       const bool inlined = tag >= JsonTag::kLiteral && tag <= (width == 2 ? JsonTag::kUint16 : JsonTag::kUint32);
       value(tag, inlined ? ByteReader(entries.take(width)) : follow(entries), depth + 1);
     }
-    out_ += is_object ? '}' : ']';
-  }
-
-  void text(std::string_view bytes) {
-    out_ += '"';
-    for (const char c : bytes) {
-      if (static_cast<unsigned char>(c) >= ' ' && c != '"' && c != '\\') {
-        out_ += c;
-      } else if (const std::size_t at = std::string_view("\"\\\b\f\n\r\t").find(c); at != std::string_view::npos) {
-        out_.append({'\\', "\"\\bfnrt"[at]});
-      } else {
-        out_ += fmt::format("\\u{:04x}", static_cast<unsigned>(c));
-      }
-    }
-    out_ += '"';
+    is_object ? json_.end_object() : json_.end_array();
   }
 
   void real(double number) {
@@ -138,9 +127,9 @@ class JsonPrinter {
     const int exponent = std::stoi(scientific.substr(mark + 1));
     const bool is_whole = std::trunc(number) == number;
     if (exponent < -kPlainDigitsMax || (exponent >= kPlainDigitsMax && is_whole)) {
-      out_.append(scientific, 0, mark + 1).append(std::to_string(exponent));
+      json_.raw(scientific.substr(0, mark + 1) + std::to_string(exponent));
     } else {
-      out_.append(print(std::chars_format::fixed)).append(is_whole ? ".0" : "");
+      json_.raw(print(std::chars_format::fixed) + (is_whole ? ".0" : ""));
     }
   }
 
@@ -148,31 +137,39 @@ class JsonPrinter {
     if (type == WireType::kDecimal) {
       const std::uint8_t digits = in.byte();
       const std::uint8_t scale = in.byte();
-      return append_decimal(in, digits, scale, out_);
+      std::string number;
+      append_decimal(in, digits, scale, number);
+      json_.raw(number);
+    } else {
+      json_.string(opaque_text(type, in));
     }
-    if (type == WireType::kVarString) return text(in.rest());
+  }
+
+  static std::string opaque_text(WireType type, ByteReader in) {
+    if (type == WireType::kVarString) return std::string(in.rest());
     if (type == WireType::kDate || type == WireType::kOldTime || type == WireType::kOldDateTime || type == WireType::kOldTimestamp)
       return temporal(type, in.little(8));
     const std::string encoded = base64_encode(in.rest());
     std::string lines = fmt::format("base64:type{}:", static_cast<int>(type));
     for (std::size_t at = 0; at < encoded.size(); at += kBase64LineLength)
       lines.append(at == 0 ? "" : "\n").append(encoded, at, kBase64LineLength);
-    text(lines);
+    return lines;
   }
 
-  void temporal(WireType type, std::uint64_t packed) {
+  static std::string temporal(WireType type, std::uint64_t packed) {
     const bool negative = packed > INT64_MAX;
     if (negative) packed = ~packed + 1;
-    out_ += negative ? "\"-" : "\"";
+    std::string text = negative ? "-" : "";
     const auto append = type == WireType::kDate      ? append_packed_date
                         : type == WireType::kOldTime ? append_packed_time
                                                      : append_packed_datetime;
-    append(packed >> 24U, out_);
-    append_fraction(packed % (1U << 24U), type == WireType::kDate ? 0 : 6, out_);
-    out_ += '"';
+    append(packed >> 24U, text);
+    append_fraction(packed % (1U << 24U), type == WireType::kDate ? 0 : 6, text);
+    return text;
   }
 
-  std::string& out_;
+  const std::string& out_;
+  JsonWriter json_;
   const std::size_t size_max_;
 };
 
