@@ -7,6 +7,9 @@
 
 namespace sluice::parquet {
 
+// A sink takes the rest of a block as records after expanding this many rows itself. Each reads the lengths of all earlier rows.
+inline constexpr unsigned kRecordsPerBlockMax = 32;
+
 // Whether the records of a block differ only in the members of a plain row, or in `after` and `source.index` of a change event.
 [[nodiscard]] bool has_uniform_rows(const blocks::Template& shape);
 

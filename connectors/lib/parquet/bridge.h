@@ -94,6 +94,11 @@ const struct sluice_parquet_api* sluice_parquet_v1(void);
 const char* sluice_parquet_filter(struct sluice_parquet_input input, const uint8_t* keep, int64_t rows, const char* codec,
                                   struct sluice_parquet_output output);
 
+// Copies the row groups of `count` files to a new file with the columns of the last one. An earlier file may lack a column or a member,
+// have only nulls in it, or have integers for doubles or dates for timestamps. Versions before 0.6 lack this function.
+const char* sluice_parquet_join(const struct sluice_parquet_input* inputs, size_t count, const char* codec,
+                                struct sluice_parquet_output output);
+
 #ifdef __cplusplus
 }
 #endif

@@ -135,6 +135,9 @@ void FileReader::describe_rows() {
   }
   partitions.end_object();
   table_schema_ = format_table_schema(table);
+  if (partitions_.empty()) cell_names_ = view_->scalar_names();
+  cell_texts_.resize(cell_names_.size());
+  cells_.resize(cell_names_.size());
 }
 
 std::optional<std::string_view> FileReader::field_json(std::string_view name) {
@@ -147,6 +150,11 @@ std::optional<std::string_view> FileReader::field_json(std::string_view name) {
 
 std::vector<std::string_view> FileReader::json_nulls() const {
   return view_->json_nulls(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_));
+}
+
+std::span<const blocks::Cell> FileReader::cells() {
+  view_->read_cells(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, cell_texts_, cells_);
+  return cells_;
 }
 
 std::string_view FileReader::json() {

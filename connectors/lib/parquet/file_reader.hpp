@@ -30,6 +30,10 @@ class FileReader {
   [[nodiscard]] bool has_row() const { return row_ < loaded_rows_; }
   // Valid until the next call.
   [[nodiscard]] std::string_view json();
+  // The names of the columns if the rows can be cells of a block, or else none. Valid once there is a row.
+  [[nodiscard]] const std::vector<std::string>& cell_names() const { return cell_names_; }
+  // The same row as json(), with one cell for each of those names. Valid until the next call of this function or load().
+  [[nodiscard]] std::span<const blocks::Cell> cells();
   // One column of the row, or nothing if the file lacks it. Valid until the next call of this function or json().
   [[nodiscard]] std::optional<std::string_view> field_json(std::string_view name);
   // The value of cdc::kTableSchemaHeader for the rows. Valid once there is a row.
@@ -78,6 +82,9 @@ class FileReader {
   std::optional<JsonView> view_;
   JsonDocument scratch_;
   std::string json_;
+  std::vector<std::string> cell_names_;
+  std::vector<std::string> cell_texts_;
+  std::vector<blocks::Cell> cells_;
   std::string table_schema_;
   std::vector<PartitionColumn> partitions_;
   std::string partition_json_ = "{}";  // has the last members of each row

@@ -8,6 +8,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstring>
+#include <set>
 #include <stdexcept>
 #include <utility>
 
@@ -293,9 +294,14 @@ void JsonView::append_real(std::int64_t slot, std::string& out) const {
   append_floating(width_ == 4 ? load_value<float>(values, slot) : half_to_float(load_value<std::uint16_t>(values, slot)), out);
 }
 
-void JsonView::append_text(std::int64_t slot, JsonDocument& scratch, std::string& out) const {
+std::string_view JsonView::text_at(std::int64_t slot) const {
   const std::string_view text = bytes_at(slot);
   if (!is_utf8(text)) throw std::runtime_error(fmt::format("a string in the column {} is not valid UTF-8", name_));
+  return text;
+}
+
+void JsonView::append_text(std::int64_t slot, JsonDocument& scratch, std::string& out) const {
+  const std::string_view text = text_at(slot);
   if (form_ != Form::kJson) return append_json_string(text, out);
   try {
     scratch.parse(text).append_json(out);
@@ -372,6 +378,33 @@ std::vector<std::string_view> JsonView::json_nulls(std::int64_t index) const {
     if (!text.empty() && text.substr(text.find_first_not_of(kSpace)) == "null") names.push_back(child.name_);
   }
   return names;
+}
+
+std::vector<std::string> JsonView::scalar_names() const {
+  std::vector<std::string> names;
+  std::set<std::string_view> seen;
+  for (const JsonView& member : children_) {
+    const Form form = member.form_ == Form::kDictionary ? member.children_[0].form_ : member.form_;
+    if (form == Form::kJson || form >= Form::kDictionary || !seen.insert(member.name_).second) return {};
+    names.emplace_back(member.name_);
+  }
+  return names;
+}
+
+blocks::Cell JsonView::cell_at(std::int64_t index, JsonDocument& scratch, std::string& text) const {
+  if (is_null(index)) return {};
+  const std::int64_t slot = index + array_->offset;
+  if (form_ == Form::kText) return {blocks::CellKind::kQuoted, text_at(slot)};
+  if (form_ == Form::kDictionary) return children_[0].cell_at(static_cast<std::int64_t>(unsigned_at(slot)), scratch, text);
+  text.clear();
+  append(index, scratch, text);
+  // The other strings have no escapes.
+  if (text.starts_with('"')) return {blocks::CellKind::kQuoted, std::string_view(text).substr(1, text.size() - 2)};
+  return {blocks::CellKind::kBare, text};
+}
+
+void JsonView::read_cells(std::int64_t index, JsonDocument& scratch, std::span<std::string> texts, std::span<blocks::Cell> cells) const {
+  for (std::size_t i = 0; i < children_.size(); ++i) cells[i] = children_[i].cell_at(index + array_->offset, scratch, texts[i]);
 }
 
 void JsonView::append(std::int64_t index, JsonDocument& scratch, std::string& out) const {

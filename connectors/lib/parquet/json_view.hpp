@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <sluice/blocks/block.hpp>
 #include <sluice/change/type.hpp>
 #include <sluice/json_document.hpp>
 
@@ -24,6 +26,10 @@ class JsonView {
   // Makes each value of a struct end with the members of the compact JSON object `last_members`.
   // It writes the JSON between the values once, which is faster than a JsonWriter for each row.
   void write_template(std::string_view last_members);
+  // The names of a struct's members if each of them is a scalar other than JSON, and no two are equal. Otherwise it is empty.
+  [[nodiscard]] std::vector<std::string> scalar_names() const;
+  // Gives such a struct's members as the cells of a block. They point into the array, or into the member's string of `texts`.
+  void read_cells(std::int64_t index, JsonDocument& scratch, std::span<std::string> texts, std::span<blocks::Cell> cells) const;
   // The member of a struct with that name, or null.
   [[nodiscard]] const JsonView* member(std::string_view name) const;
   // The members of a struct whose value is the JSON document `null`. append writes it like a missing value.
@@ -65,6 +71,8 @@ class JsonView {
   [[nodiscard]] std::uint64_t unsigned_at(std::int64_t slot) const;
   [[nodiscard]] std::string_view bytes_at(std::int64_t slot) const;
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> range_at(std::int64_t slot) const;
+  [[nodiscard]] std::string_view text_at(std::int64_t slot) const;
+  [[nodiscard]] blocks::Cell cell_at(std::int64_t index, JsonDocument& scratch, std::string& text) const;
   void append_real(std::int64_t slot, std::string& out) const;
   void append_text(std::int64_t slot, JsonDocument& scratch, std::string& out) const;
   void append_quoted(std::int64_t slot, std::string& out) const;

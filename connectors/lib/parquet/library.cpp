@@ -35,6 +35,10 @@ decltype(&sluice_parquet_filter) filter_function() {
   return reinterpret_cast<decltype(&sluice_parquet_filter)>(find_symbol("sluice_parquet_filter"));
 }
 
+decltype(&sluice_parquet_join) join_function() {
+  return reinterpret_cast<decltype(&sluice_parquet_join)>(find_symbol("sluice_parquet_join"));
+}
+
 void require_library(bool needs_filter) {
   try {
     (void)library();

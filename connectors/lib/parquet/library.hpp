@@ -14,8 +14,9 @@ struct LibraryError : std::runtime_error {
 
 // Loads the optional library on first use. Throws LibraryError, which names the package. [any thread]
 [[nodiscard]] const sluice_parquet_api& library();
-// The same for a function that an older library lacks.
+// The same for the functions that an older library lacks.
 [[nodiscard]] decltype(&sluice_parquet_filter) filter_function();
+[[nodiscard]] decltype(&sluice_parquet_join) join_function();
 // Throws ConfigError at /format if the library cannot be loaded.
 void require_library(bool needs_filter = false);
 // Throws LibraryError unless a function of the library returned null.

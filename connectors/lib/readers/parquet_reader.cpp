@@ -5,6 +5,7 @@
 
 #include <system_error>
 
+#include "connectors/lib/readers/cell_row.hpp"
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/plan/planned_values.hpp"
 
@@ -21,6 +22,27 @@ auto with_parquet_errors(std::uint64_t rows, Work work) {
     throw ReadError(ReadError::Cause::kParquet, rows == 0 ? error.what() : fmt::format("after row {}: {}", rows, error.what()));
   }
 }
+
+// The file's current row.
+class ParquetCells final : public CellRow {
+ public:
+  explicit ParquetCells(parquet::FileReader& file) : file_(file), cells_(file.cells()) {}
+
+  [[nodiscard]] std::string_view text() override { return file_.json(); }
+  void add_cells(blocks::Builder& builder) const override {
+    for (std::size_t i = 0; i < cells_.size(); ++i) builder.add(i, cells_[i].kind, cells_[i].text);
+  }
+  [[nodiscard]] const std::vector<std::string>& names() const override { return file_.cell_names(); }
+  [[nodiscard]] std::size_t row_bytes() const override {
+    std::size_t bytes = 0;
+    for (const blocks::Cell& cell : cells_) bytes += cell.text.size();
+    return bytes;
+  }
+
+ private:
+  parquet::FileReader& file_;
+  std::span<const blocks::Cell> cells_;
+};
 
 }  // namespace
 
@@ -69,13 +91,23 @@ Step ParquetReader::step(Consumer& consumer) {
     with_parquet_errors(rows_, [&] { load(); });
     return Step::kMore;
   }
+  const bool has_cells = consumer.takes_cells() && !file_->cell_names().empty() && (!planned_ || planned_->keeps_scalar_rows());
   for (; file_->has_row(); file_->advance(), ++rows_) {
-    const std::string_view json = with_parquet_errors(rows_, [&] { return file_->json(); });
-    Record record{.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()};
-    if (planned_) record = planned_->convert_record(record, file_->json_nulls());
-    if (!consumer.consume(record)) return Step::kFull;
+    if (!(has_cells ? offer_cells(consumer) : offer_json(consumer))) return Step::kFull;
   }
   return Step::kMore;
+}
+
+bool ParquetReader::offer_cells(Consumer& consumer) {
+  ParquetCells row = with_parquet_errors(rows_, [&] { return ParquetCells(*file_); });
+  const std::string_view description = planned_ ? planned_->plan().description() : file_->table_schema();
+  return consumer.consume({.end_offset = rows_ + 1, .json = true, .table_schema = description, .csv_row = &row});
+}
+
+bool ParquetReader::offer_json(Consumer& consumer) {
+  const std::string_view json = with_parquet_errors(rows_, [&] { return file_->json(); });
+  const Record record{.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()};
+  return consumer.consume(planned_ ? planned_->convert_record(record, file_->json_nulls()) : record);
 }
 
 Position ParquetReader::position() const {

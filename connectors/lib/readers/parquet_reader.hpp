@@ -30,6 +30,9 @@ class ParquetReader {
 
  private:
   void load();
+  // These two return the consumer's result for the current row.
+  [[nodiscard]] bool offer_cells(Consumer& consumer);
+  [[nodiscard]] bool offer_json(Consumer& consumer);
 
   parquet::ReadAt read_;
   std::uint64_t size_;

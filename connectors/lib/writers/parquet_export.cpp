@@ -1,107 +1,188 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/writers/parquet_export.hpp"
 
+#include <deque>
+#include <exception>
+#include <filesystem>
 #include <fstream>
+#include <utility>
 
 #include <sluice/json_document.hpp>
 #include <sluice/json_writer.hpp>
 
-#include "connectors/lib/parquet/file_writer.hpp"
-#include "connectors/lib/parquet/row_converter.hpp"
+#include "connectors/lib/parquet/library.hpp"
 #include "connectors/lib/parquet/tables.hpp"
-#include "connectors/lib/writers/output_file.hpp"
 
 namespace sluice::writers {
 namespace {
 
-class SpoolConverter {
- public:
-  SpoolConverter(const std::string& spool, const std::string& path, const parquet::WriterSettings& settings, const Context& context)
-      : spool_(spool), path_(path), settings_(settings), context_(context) {}
+constexpr parquet::InferenceRules kExportRules{.infer_types = true};
 
-  // Returns false if the columns have changed too late for this file. The next call then starts with all of them.
-  bool write() {
-    std::ifstream lines(spool_, std::ios::binary);
-    std::string line;
-    if (!std::getline(lines, line)) throw_export_error("read", spool_);
-    if (!schema_) schema_ = described_schema(line);
-    OutputFile file(path_);
-    parquet::FileWriter writer(settings_, layout_, schema_, context_.stop());
-    bool fits = true;
-    while (std::getline(lines, line)) {
-      if (line.starts_with('[')) {
-        json_nulls_ = line;
-        continue;
-      }
-      convert(line);
-      fits = fits && writer.accepts(schema_);
-      if (!fits) continue;
-      writer.extend(schema_);
-      writer.append(row_);
-      file.write(writer.output());
-      writer.clear_output();
-    }
-    if (lines.bad()) throw_export_error("read", spool_);
-    if (fits) file.write(writer.finish());
-    return fits;
+std::string summary_path(const std::string& path) {
+  return path + ".summary";
+}
+
+parquet::SchemaPtr described_schema(const parquet::WriterSettings& settings, std::string_view name, std::string_view value) {
+  const sluice_header header{{name.data(), name.size()}, {reinterpret_cast<const std::uint8_t*>(value.data()), value.size()}};
+  sluice_record record{};
+  record.headers = &header;
+  record.header_count = 1;
+  return parquet::Tables(settings)
+      .find(Record(record), {}, {.follows_schema = true, .has_whole_rows = true, .types = {.native_types = true, .narrow_numbers = true}})
+      ->schema;
+}
+
+// The host would otherwise repeat the call, with a writer that cannot continue.
+template <typename Work>
+auto with_fatal_errors(Work work) {
+  try {
+    return work();
+  } catch (const parquet::LibraryError& error) {
+    throw FatalError("file.export", std::string("cannot write Parquet: ") + error.what());
   }
+}
 
-  [[nodiscard]] const std::set<std::string>& inexact() const { return inexact_; }
+// Rewrites the file in place, because the command has it open.
+class PartJoiner {
+ public:
+  PartJoiner(const std::string& path, const Context& context) : path_(path), context_(context) {}
+
+  void join(JsonValue part_ends, const parquet::WriterSettings& settings) {
+    const auto join_parts = parquet::join_function();
+    std::filesystem::copy_file(path_, copy_path_, std::filesystem::copy_options::overwrite_existing);
+    copy_.open(copy_path_, std::ios::binary);
+    output_.emplace(path_);
+    std::deque<Part> parts;
+    std::vector<sluice_parquet_input> inputs;
+    for (std::uint64_t begin = 0; const JsonValue item : part_ends) {
+      const std::uint64_t end = std::stoull(std::string(item.text()));
+      inputs.push_back({&parts.emplace_back(Part{this, begin}), read, end - begin});
+      begin = end;
+    }
+    const char* const error = join_parts(inputs.data(), inputs.size(), settings.codec_name(), {this, write});
+    if (failure_) std::rethrow_exception(failure_);
+    parquet::check_call(error);
+    std::filesystem::remove(copy_path_);
+  }
 
  private:
-  parquet::SchemaPtr described_schema(std::string_view line) {
-    const JsonValue description = document_.parse(line);
-    const std::string_view name = description["name"].text();
-    const std::string_view value = description["value"].text();
-    const sluice_header header{{name.data(), name.size()}, {reinterpret_cast<const std::uint8_t*>(value.data()), value.size()}};
-    sluice_record record{};
-    record.headers = &header;
-    record.header_count = 1;
-    layout_.omits_nulls = value.empty();  // a described column stays, because one file cannot conflict with another
-    return parquet::Tables(settings_)
-        .find(Record(record), {}, {.follows_schema = true, .has_whole_rows = true, .types = {.native_types = true, .narrow_numbers = true}})
-        ->schema;
-  }
+  struct Part {
+    PartJoiner* joiner;
+    std::uint64_t begin;
+  };
 
-  void convert(std::string_view line) {
-    context_.throw_if_cancelled();
-    const JsonValue object = document_.parse(line);
-    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls_, kRules); extended != schema_)
-      schema_ = converter_.convert(extended, object, row_, json_nulls_, kRules);
-    json_nulls_.clear();
-    for (const parquet::Misfit& misfit : row_.misfits) {
-      if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
+  // An exception must not pass through the library.
+  template <typename Work>
+  int guarded(Work work) {
+    try {
+      context_.throw_if_cancelled();
+      work();
+      return 0;
+    } catch (...) {
+      failure_ = std::current_exception();
+      return 1;
     }
   }
 
-  static constexpr parquet::InferenceRules kRules{.infer_types = true};
+  static int read(void* part, std::uint64_t offset, char* out, std::size_t size) {
+    PartJoiner& self = *static_cast<Part*>(part)->joiner;
+    return self.guarded([&] {
+      self.copy_.seekg(static_cast<std::streamoff>(static_cast<Part*>(part)->begin + offset));
+      if (!self.copy_.read(out, static_cast<std::streamsize>(size))) throw_export_error("read", self.copy_path_);
+    });
+  }
 
-  const std::string& spool_;
+  static int write(void* joiner, const char* bytes, std::size_t size) {
+    PartJoiner& self = *static_cast<PartJoiner*>(joiner);
+    return self.guarded([&] { self.output_->write({bytes, size}); });
+  }
+
   const std::string& path_;
-  const parquet::WriterSettings& settings_;
+  const std::string copy_path_ = path_ + ".parts";
   const Context& context_;
-  parquet::FileLayout layout_;
-  parquet::RowConverter converter_{settings_.max_columns};
-  parquet::SchemaPtr schema_;
-  parquet::Row row_;
-  JsonDocument document_;
-  std::string json_nulls_;  // of the next row
-  std::set<std::string> inexact_;
+  std::ifstream copy_;
+  std::optional<OutputFile> output_;
+  std::exception_ptr failure_;
 };
 
 }  // namespace
 
-std::string spool_header(std::string_view name, std::string_view value) {
-  std::string line;
-  JsonWriter(line, JsonWriter::Text::kUnchecked).begin_object().key("name").string(name).key("value").string(value).end_object();
-  return line + '\n';
+ParquetExport::ParquetExport(const std::string& path, const parquet::WriterSettings& settings, std::string_view header,
+                             std::string_view description, std::stop_token stop)
+    : path_(path),
+      settings_(settings),
+      stop_(std::move(stop)),
+      layout_{.omits_nulls = description.empty()},  // a described column stays, because one file cannot conflict with another
+      file_(path),
+      schema_(described_schema(settings, header, description)),
+      part_(std::in_place, settings_, layout_, schema_, stop_) {}
+
+void ParquetExport::append(JsonValue object, std::string_view json_nulls) {
+  if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls, kExportRules); extended != schema_)
+    schema_ = converter_.convert(extended, object, row_, json_nulls, kExportRules);
+  for (const parquet::Misfit& misfit : row_.misfits) {
+    if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
+  }
+  if (!part_->accepts(schema_)) {
+    end_part();
+    part_.emplace(settings_, layout_, schema_, stop_);
+  }
+  part_->extend(schema_);
+  write_row(row_);
 }
 
-std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const parquet::WriterSettings& settings,
-                                         const Context& context) {
-  SpoolConverter converter(spool, path, settings, context);
-  while (!converter.write()) context.log(LogLevel::kInfo, "writing the file again with all its columns");
-  return converter.inexact();
+std::uint32_t ParquetExport::append_after(const BlockRows& rows, std::uint32_t model) {
+  if (!block_reader_.start_after(rows.block, {.index = rows.first + model, .schema = *schema_, .row = row_, .is_unwrapped = true}))
+    return 0;
+  std::uint32_t added = 0;
+  for (; model + 1 + added < rows.count; ++added) {
+    const parquet::Row* const row = block_reader_.next();
+    if (row == nullptr) break;
+    write_row(*row);
+  }
+  return added;
+}
+
+void ParquetExport::write_row(const parquet::Row& row) {
+  with_fatal_errors([&] { part_->append(row); });
+  if (part_->output().empty()) return;
+  write_bytes(part_->output());
+  part_->clear_output();
+}
+
+void ParquetExport::write_bytes(std::string_view bytes) {
+  file_.write(bytes);
+  file_bytes_ += bytes.size();
+}
+
+void ParquetExport::end_part() {
+  write_bytes(with_fatal_errors([&] { return part_->finish(); }));
+  part_ends_.push_back(file_bytes_);
+}
+
+void ParquetExport::close() {
+  end_part();
+  std::string summary;
+  JsonWriter json(summary, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("inexact").strings(inexact_).key("part_ends").begin_array();
+  for (const std::uint64_t end : part_ends_) json.number(end);
+  json.end_array().end_object();
+  OutputFile(summary_path(path_)).write(summary);
+}
+
+std::set<std::string> finish_parquet_export(const std::string& path, const parquet::WriterSettings& settings, const Context& context) {
+  std::ifstream file(summary_path(path), std::ios::binary);
+  std::string text;
+  if (!std::getline(file, text)) throw_export_error("read", summary_path(path));
+  JsonDocument document;
+  const JsonValue summary = document.parse(text);
+  if (const JsonValue ends = summary["part_ends"]; ++ends.begin() != ends.end()) {
+    context.log(LogLevel::kInfo, "writing the file again with all its columns");
+    with_fatal_errors([&] { PartJoiner(path, context).join(ends, settings); });
+  }
+  std::set<std::string> inexact;
+  for (const JsonValue column : summary["inexact"]) inexact.emplace(column.text());
+  return inexact;
 }
 
 }  // namespace sluice::writers

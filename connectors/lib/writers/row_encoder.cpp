@@ -220,7 +220,7 @@ void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, 
       append_original_member(column, cell.text, json);
     return;
   }
-  const TypeKind kind = format_ == TableFormat::kParquet ? TypeKind::kString : column.type.kind;
+  const TypeKind kind = column.type.kind;
   if (table_.has_database_text) {
     if (kind == TypeKind::kJson) return append_document(column, cell.text, out, json);
     if (kind == TypeKind::kList && append_array(column.type.children.front().kind, cell.text, out)) return;

@@ -16,8 +16,8 @@
 
 namespace sluice::writers {
 
-// Writes a table's rows as text without a line break, in the forms that docs/reference/exports.md gives. For Parquet, a row is the
-// source's own JSON. With `csv.columns`, it writes those fields without their types, and drops the others.
+// Writes a table's rows as text without a line break, in the forms that docs/reference/exports.md gives.
+// With `csv.columns`, it writes those fields without their types, and drops the others.
 class RowEncoder {
  public:
   // `csv` outlives the encoder. `database_columns` is the value of cdc::kColumnsHeader, or empty.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libcrypto libzstd pugixml libpq)
-foreach(name write read delivery table upsert data_set native_types copy blocks)
+foreach(name write read delivery table upsert data_set native_types copy blocks export)
   sluice_python_test(Parquet.${name} ${name}_test.py PYTHON ${CMAKE_CURRENT_SOURCE_DIR}/python.sh)
 endforeach()
 

@@ -66,6 +66,21 @@ class Read(LakeTest):
         self.drain()
         self.assertEqual([list(row.values()) for row in self.rows()], [[None] * len(values), [value for *_, value in values]] * len(codecs))
 
+    def test_row_blocks_expand_to_the_same_records(self):
+        values = ["n", "n::ubigint + 18446744073709550000", "n::decimal(9,2)", "n / 7", "CASE WHEN n % 3 = 0 THEN 'nan'::double END", "n % 2 = 0",
+                  "'2024-03-01 10:00:00.5+02'::timestamptz", "'0044-03-15 (BC)'::date", "'24:00:00'::time", r"'\x00\xff'::blob", "null::int",
+                  "'00112233-4455-6677-8899-aabbccddeeff'::uuid", """['', 'null', 'é "a" \\', chr(10) || chr(1), null][n % 5 + 1]"""]
+        columns = ", ".join(f"{sql} AS c{n}" for n, sql in enumerate(values))
+        self.db.execute(f"COPY (SELECT {columns} FROM range(1500) t(n)) TO '{self.root}/in/duckdb' (FORMAT parquet)")
+        pq.write_table(pa.table({'a "b"': pa.array(["x\ty", None, "z"] * 100).dictionary_encode()}), self.root / "in/pyarrow")
+        # A source with a transform sends no blocks.
+        step = 'transforms = [{ type = "filter", drop = { tombstone = true } }]'
+        self.daemon.deploy("plain", connector("plain", "file_source", "s/plain", step, 'paths = ["../in/*"]'))
+        self.daemon.deploy("records", connector("records", "file_sink", "s/plain", config='path = "../records"\nformat = "raw"'))
+        self.drain()
+        self.assertEqual(len(self.rows()), 1800)
+        self.assertCountEqual((self.root / "rows").read_bytes().split(b"\n"), (self.root / "records").read_bytes().split(b"\n"))
+
     def test_int96_keeps_nanoseconds_and_any_year(self):
         far = pa.array([[datetime(9999, 12, 31, 23, 59, 59, 999999), datetime(1, 1, 1)]], pa.list_(pa.timestamp("us")))
         table = pa.table({"far": far, "fine": pa.array([1_503_452_183_230_000_001], pa.timestamp("ns"))})

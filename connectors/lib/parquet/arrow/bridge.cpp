@@ -3,9 +3,11 @@
 
 #include <arrow/array.h>
 #include <arrow/array/builder_primitive.h>
+#include <arrow/array/util.h>
 #include <arrow/buffer.h>
 #include <arrow/c/bridge.h>
 #include <arrow/compute/api_vector.h>
+#include <arrow/compute/cast.h>
 #include <arrow/compute/exec.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/memory_pool.h>
@@ -23,6 +25,7 @@
 #include <limits>
 #include <random>
 #include <unordered_set>
+#include <utility>
 
 struct sluice_parquet_writer {
   std::shared_ptr<arrow::Schema> schema;
@@ -209,6 +212,48 @@ Status copy_kept_rows(parquet::arrow::FileReader& file, const std::uint8_t* keep
   return Status::OK();
 }
 
+// `values` is null for a column that the file lacks.
+Result<std::shared_ptr<arrow::ArrayData>> widen(std::shared_ptr<arrow::ArrayData> values, std::int64_t length,
+                                                const std::shared_ptr<arrow::DataType>& type) {
+  if (values && values->type->Equals(type)) return values;
+  if (!values || values->GetNullCount() == length) {
+    ARROW_ASSIGN_OR_RAISE(const auto nulls, arrow::MakeArrayOfNull(type, length, pool()));
+    return nulls->data();
+  }
+  if (type->num_fields() == 0) {
+    arrow::compute::ExecContext context(pool());
+    ARROW_ASSIGN_OR_RAISE(const auto cast, arrow::compute::Cast(values, type, arrow::compute::CastOptions::Safe(), &context));
+    return cast.array();
+  }
+  if (values->type->id() != type->id()) return Status::Invalid("a column has changed from ", *values->type, " to ", *type);
+  const auto wider = values->Copy();
+  wider->type = type;
+  wider->child_data.clear();
+  for (const auto& field : type->fields()) {
+    const auto* const members = dynamic_cast<const arrow::StructType*>(values->type.get());
+    const int index = members != nullptr ? members->GetFieldIndex(field->name()) : 0;
+    const auto child = index >= 0 ? values->child_data[index] : nullptr;
+    ARROW_ASSIGN_OR_RAISE(wider->child_data.emplace_back(), widen(child, child ? child->length : values->offset + length, field->type()));
+  }
+  return wider;
+}
+
+Status copy_widened_rows(parquet::arrow::FileReader& file, sluice_parquet_writer& writer) {
+  for (int i = 0; i < file.num_row_groups(); ++i) {
+    ARROW_ASSIGN_OR_RAISE(const auto group, file.ReadRowGroup(i));
+    ARROW_ASSIGN_OR_RAISE(const auto rows, group->CombineChunksToBatch(pool()));
+    arrow::ArrayDataVector columns;
+    for (const auto& field : writer.schema->fields()) {
+      const auto column = rows->GetColumnByName(field->name());
+      ARROW_ASSIGN_OR_RAISE(columns.emplace_back(), widen(column ? column->data() : nullptr, rows->num_rows(), field->type()));
+    }
+    const auto batch = arrow::RecordBatch::Make(writer.schema, rows->num_rows(), std::move(columns));
+    ARROW_RETURN_NOT_OK(batch->Validate());
+    ARROW_RETURN_NOT_OK(write_row_group(writer, *batch));
+  }
+  return Status::OK();
+}
+
 const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_output output, sluice_parquet_writer** result) {
   return guarded([&]() -> Status {
     auto writer = std::make_unique<sluice_parquet_writer>();
@@ -306,6 +351,16 @@ void reader_free(sluice_parquet_reader* reader) {
   delete reader;
 }
 
+// `work` gets the file's parquet::arrow::FileReader.
+template <typename Work>
+const char* with_file(sluice_parquet_input input, Work work) {
+  sluice_parquet_file file{};
+  sluice_parquet_reader* opened = nullptr;
+  if (const char* error = reader_open(input, 0, &file, &opened)) return error;
+  const std::unique_ptr<sluice_parquet_reader> reader(opened);
+  return guarded([&]() -> Status { return work(*reader->file); });
+}
+
 }  // namespace
 
 __attribute__((visibility("default"))) const sluice_parquet_api* sluice_parquet_v1() {
@@ -317,19 +372,27 @@ __attribute__((visibility("default"))) const sluice_parquet_api* sluice_parquet_
 __attribute__((visibility("default"))) const char* sluice_parquet_filter(sluice_parquet_input input, const std::uint8_t* keep,
                                                                          std::int64_t rows, const char* codec,
                                                                          sluice_parquet_output output) {
-  sluice_parquet_file file{};
-  sluice_parquet_reader* opened = nullptr;
-  if (const char* error = reader_open(input, 0, &file, &opened)) return error;
-  const std::unique_ptr<sluice_parquet_reader> reader(opened);
   sluice_parquet_writer writer;
-  const char* error = guarded([&]() -> Status {
-    const auto metadata = reader->file->parquet_reader()->metadata();
+  const char* error = with_file(input, [&](parquet::arrow::FileReader& file) -> Status {
+    const auto metadata = file.parquet_reader()->metadata();
     std::int64_t total = 0;
-    for (int i = 0; i < file.row_groups; ++i) total += metadata->RowGroup(i)->num_rows();
+    for (int i = 0; i < file.num_row_groups(); ++i) total += metadata->RowGroup(i)->num_rows();
     if (total != rows) return Status::Invalid("the file has another number of rows than the filter");
-    ARROW_RETURN_NOT_OK(reader->file->GetSchema(&writer.schema));
+    ARROW_RETURN_NOT_OK(file.GetSchema(&writer.schema));
     ARROW_RETURN_NOT_OK(configure(writer, codec, output));
-    return copy_kept_rows(*reader->file, keep, writer);
+    return copy_kept_rows(file, keep, writer);
   });
+  return error != nullptr ? error : writer_finish(&writer);
+}
+
+__attribute__((visibility("default"))) const char* sluice_parquet_join(const sluice_parquet_input* inputs, std::size_t count,
+                                                                       const char* codec, sluice_parquet_output output) {
+  sluice_parquet_writer writer;
+  const char* error = with_file(inputs[count - 1], [&](parquet::arrow::FileReader& last) -> Status {
+    ARROW_RETURN_NOT_OK(last.GetSchema(&writer.schema));
+    return configure(writer, codec, output);
+  });
+  for (std::size_t i = 0; i < count && error == nullptr; ++i)
+    error = with_file(inputs[i], [&](parquet::arrow::FileReader& file) { return copy_widened_rows(file, writer); });
   return error != nullptr ? error : writer_finish(&writer);
 }

@@ -253,7 +253,7 @@ void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
 }
 
 std::string_view PlannedValues::convert_object(std::string_view text) {
-  if (!plan_.changes_columns() && !layout_.has_bad_rows) return text;
+  if (keeps_objects()) return text;
   json_.clear();
   JsonWriter json(json_, JsonWriter::Text::kUnchecked);
   json.begin_object();

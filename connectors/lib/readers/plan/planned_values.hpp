@@ -49,6 +49,9 @@ class PlannedValues {
   // `json_nulls` has the input columns whose null is a JSON document.
   [[nodiscard]] Record convert_record(const Record& record, const std::vector<std::string_view>& json_nulls = {});
 
+  // Whether convert_record changes only the description of a row without JSON or nested values.
+  [[nodiscard]] bool keeps_scalar_rows() const { return keeps_objects() && plan_.nested_json_columns().empty(); }
+
   [[nodiscard]] const Plan& plan() const { return plan_; }
   [[nodiscard]] const FileLayout& layout() const { return layout_; }
   // The value of the plan's file column.
@@ -56,6 +59,7 @@ class PlannedValues {
   [[nodiscard]] std::uint64_t skipped_lines() const { return input_ != nullptr ? input_->skipped_lines : 0; }
 
  private:
+  [[nodiscard]] bool keeps_objects() const { return !plan_.changes_columns() && !layout_.has_bad_rows; }
   [[nodiscard]] blocks::Cell convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch);
   // Returns false if the column's form does not apply to the value.
   [[nodiscard]] bool append_in_form(const PlanColumn& column, JsonValue value);

@@ -153,11 +153,11 @@ std::string FileSink::act_detached(const Config& config, Context& context, const
     return "{}";
   }
   if (config.export_format == TableFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
-  return writers::TableExport(config.export_settings()).finish(request.arguments, context);
+  return writers::TableExport(config.export_settings(), context).finish(request.arguments);
 }
 
 void FileSink::open() {
-  if (config_.export_format != TableFormat::kNone) export_.emplace(config_.export_settings());
+  if (config_.export_format != TableFormat::kNone) export_.emplace(config_.export_settings(), context_);
   const auto is_named = [&](std::string_view ending) { return config_.path.ends_with(ending); };
   if (!export_ && (is_named(".parquet") || is_named(".gz") || is_named(".zst"))) {
     context_.set_condition(

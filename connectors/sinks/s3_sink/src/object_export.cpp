@@ -89,7 +89,7 @@ std::string check_export(const SinkSettings& settings, Context& context) {
 }
 
 std::string finish_export(const SinkSettings& settings, Context& context, std::string_view arguments) {
-  std::string result = writers::TableExport(export_settings(settings)).finish(arguments, context);
+  std::string result = writers::TableExport(export_settings(settings), context).finish(arguments);
   const bool only_new = settings.existing_files != ExistingFiles::kReplace;
   ObjectUpload upload(settings, context);
   upload.begin();

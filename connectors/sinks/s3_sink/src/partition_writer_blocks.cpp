@@ -6,12 +6,6 @@
 #include "partition_writer.hpp"
 
 namespace sluice::s3 {
-namespace {
-
-// Expanding a single row reads the lengths of all earlier ones, so the host is faster at expanding many.
-constexpr unsigned kRecordsPerBlockMax = 32;
-
-}  // namespace
 
 bool PartitionWriter::append_block(const BlockBatch& batch, std::uint32_t index, BlockResult& result) {
   const BlockRows& rows = batch[index];
@@ -25,7 +19,7 @@ bool PartitionWriter::append_block(const BlockBatch& batch, std::uint32_t index,
     if (std::exchange(reported_durable, durable_next_) != durable_next_ || durable_next_ == next) result.durable_until(durable_next_);
   };
   std::uint32_t row = 0;
-  for (unsigned records = 0; row < rows.count && records < kRecordsPerBlockMax; ++records) {
+  for (unsigned records = 0; row < rows.count && records < parquet::kRecordsPerBlockMax; ++records) {
     const Record record = row == 0 ? first : batch.record(index, row);
     sluice_batch single = batch.first_records().abi();
     single.records = &record.abi();

@@ -55,7 +55,7 @@ std::string S3Sink::act_detached(const Config& settings, Context& context, const
 
 void S3Sink::open() {
   if (settings_.exports()) {
-    export_.emplace(export_settings(settings_));
+    export_.emplace(export_settings(settings_), context_);
   } else {
     store_->open();
   }
