@@ -17,7 +17,8 @@ void* find_symbol(const char* name) {
   void* const entry = handle != nullptr ? ::dlsym(handle, name) : nullptr;
   if (entry == nullptr) {
     const char* const reason = ::dlerror();
-    throw LibraryError(std::string("Parquet needs the package sluice-parquet (") + (reason != nullptr ? reason : "no entry point") + ")");
+    const std::string need = handle != nullptr ? "a newer version of the package" : "the package";
+    throw LibraryError("Parquet needs " + need + " sluice-parquet (" + (reason != nullptr ? reason : "no entry point") + ")");
   }
   return entry;
 }

@@ -5,6 +5,7 @@
 #include <exception>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <utility>
 
 #include <sluice/json_document.hpp>
@@ -20,6 +21,28 @@ constexpr parquet::InferenceRules kExportRules{.infer_types = true};
 
 std::string summary_path(const std::string& path) {
   return path + ".summary";
+}
+
+// A copy of the parts, from which the join can be repeated.
+std::string parts_path(const std::string& path) {
+  return path + ".parts";
+}
+
+// Returns nothing unless the object repeats a name.
+std::optional<std::string> with_last_values(JsonValue object) {
+  if (object.kind() != JsonKind::kObject) return std::nullopt;
+  std::map<std::string_view, std::size_t> left;
+  bool has_repeat = false;
+  for (const JsonValue member : object) has_repeat = ++left[member.key()] > 1 || has_repeat;
+  if (!has_repeat) return std::nullopt;
+  std::string text;
+  JsonWriter json(text, JsonWriter::Text::kUnchecked);
+  json.begin_object();
+  for (const JsonValue member : object) {
+    if (--left[member.key()] == 0) json.key(member.key()).value(member);
+  }
+  json.end_object();
+  return text;
 }
 
 parquet::SchemaPtr described_schema(const parquet::WriterSettings& settings, std::string_view name, std::string_view value) {
@@ -39,6 +62,8 @@ auto with_fatal_errors(Work work) {
     return work();
   } catch (const parquet::LibraryError& error) {
     throw FatalError("file.export", std::string("cannot write Parquet: ") + error.what());
+  } catch (const std::filesystem::filesystem_error& error) {
+    throw FatalError("file.export", "cannot write " + error.path1().string() + " again: " + error.code().message());
   }
 }
 
@@ -49,7 +74,10 @@ class PartJoiner {
 
   void join(JsonValue part_ends, const parquet::WriterSettings& settings) {
     const auto join_parts = parquet::join_function();
-    std::filesystem::copy_file(path_, copy_path_, std::filesystem::copy_options::overwrite_existing);
+    if (!std::filesystem::exists(copy_path_)) {
+      std::filesystem::copy_file(path_, copy_path_ + ".new", std::filesystem::copy_options::overwrite_existing);
+      std::filesystem::rename(copy_path_ + ".new", copy_path_);
+    }
     copy_.open(copy_path_, std::ios::binary);
     output_.emplace(path_);
     std::deque<Part> parts;
@@ -62,7 +90,6 @@ class PartJoiner {
     const char* const error = join_parts(inputs.data(), inputs.size(), settings.codec_name(), {this, write});
     if (failure_) std::rethrow_exception(failure_);
     parquet::check_call(error);
-    std::filesystem::remove(copy_path_);
   }
 
  private:
@@ -98,7 +125,7 @@ class PartJoiner {
   }
 
   const std::string& path_;
-  const std::string copy_path_ = path_ + ".parts";
+  const std::string copy_path_ = parts_path(path_);
   const Context& context_;
   std::ifstream copy_;
   std::optional<OutputFile> output_;
@@ -115,11 +142,25 @@ ParquetExport::ParquetExport(const std::string& path, const parquet::WriterSetti
       layout_{.omits_nulls = description.empty()},  // a described column stays, because one file cannot conflict with another
       file_(path),
       schema_(described_schema(settings, header, description)),
-      part_(std::in_place, settings_, layout_, schema_, stop_) {}
+      part_(std::in_place, settings_, layout_, schema_, stop_) {
+  with_fatal_errors([&] { std::filesystem::remove(parts_path(path_)); });
+}
 
-void ParquetExport::append(JsonValue object, std::string_view json_nulls) {
+void ParquetExport::convert(JsonValue object, std::string_view json_nulls) {
   if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls, kExportRules); extended != schema_)
     schema_ = converter_.convert(extended, object, row_, json_nulls, kExportRules);
+}
+
+void ParquetExport::append(JsonValue object, std::string_view json_nulls) {
+  try {
+    convert(object, json_nulls);
+  } catch (const RecordError&) {
+    // As in the other formats, a repeated field has its last value.
+    std::optional<std::string> text = with_last_values(object);
+    if (!text) throw;
+    rewritten_text_ = *std::move(text);
+    convert(rewritten_.parse(rewritten_text_), json_nulls);
+  }
   for (const parquet::Misfit& misfit : row_.misfits) {
     if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
   }

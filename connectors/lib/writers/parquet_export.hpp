@@ -36,6 +36,7 @@ class ParquetExport {
   void close();
 
  private:
+  void convert(JsonValue object, std::string_view json_nulls);
   void write_row(const parquet::Row& row);
   void write_bytes(std::string_view bytes);
   void end_part();
@@ -50,12 +51,14 @@ class ParquetExport {
   parquet::SchemaPtr schema_;
   std::optional<parquet::FileWriter> part_;
   parquet::Row row_;
+  std::string rewritten_text_;  // of a row that repeats a field
+  JsonDocument rewritten_;
   std::uint64_t file_bytes_ = 0;
   std::vector<std::uint64_t> part_ends_;
   std::set<std::string> inexact_;
 };
 
-// Makes one Parquet file of a closed export. Returns the columns in which a value was rounded or replaced.
+// Makes one Parquet file of a closed export, and can be repeated. Returns the columns in which a value was rounded or replaced.
 [[nodiscard]] std::set<std::string> finish_parquet_export(const std::string& path, const parquet::WriterSettings& settings,
                                                           const Context& context);
 

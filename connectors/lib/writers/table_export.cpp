@@ -52,8 +52,7 @@ void TableExport::follow_description(const Record& record) {
   const TableSchema* const described = schemas_.read(record);
   TableSchema table = described != nullptr ? *described : TableSchema();
   if (columns_) {
-    if (table.columns != *columns_)
-      throw RecordError("file.export", "the row has other columns than the first one");
+    if (table.columns != *columns_) throw RecordError("file.export", "the row has other columns than the first one");
     description_ = description;
     return;
   }

@@ -58,6 +58,11 @@ class Copy(copy_case.CopyCase):
         self.copy(copy_case.SHOP, "t.parquet", "--query", query + " LIMIT 0", "--replace")
         self.assertEqual(duckdb.sql(f"FROM {file}").types, ["VARCHAR", "DECIMAL(38,9)"])
 
+    def test_a_repeated_field_has_its_last_value_in_one_file(self):
+        self.write("t.jsonl", '{"id":1,"a":1,"a":2}\n{"id":2,"a":3}\n')
+        self.copy("t.jsonl", "t.parquet")
+        self.assertEqual(duckdb.sql(f"FROM '{self.root}/t.parquet'").fetchall(), [(1, 2), (2, 3)])
+
     def test_a_failed_or_killed_copy_leaves_the_old_files(self):
         self.sql("CREATE TABLE a AS SELECT 1 id, 0 seconds; CREATE VIEW v AS SELECT n / id id FROM a, generate_series(1, 50000) n "
                  "UNION ALL SELECT 0 FROM a, pg_sleep(seconds)")

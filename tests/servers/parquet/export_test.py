@@ -26,6 +26,7 @@ class Export(LakeTest):
         self.daemon.start()
         self.wait(lambda: self.daemon.serving(["out"]), "the sink")
         inexact = self.daemon.post("connectors/out/actions/finish_export")["inexact"]
+        self.assertEqual(self.daemon.post("connectors/out/actions/finish_export")["inexact"], inexact)
         file = self.root / "t.parquet"
         self.assertGreaterEqual(pq.ParquetFile(file).num_row_groups, len(rows))
         self.assertEqual(self.db.execute(f"SELECT n FROM '{file}' WHERE pad = ?", [PADDING]).fetchall(), [(n,) for n in range(GROUP_ROWS * len(rows))])

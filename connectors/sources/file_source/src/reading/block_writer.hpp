@@ -11,7 +11,7 @@
 
 namespace sluice::file_source {
 
-// Appends the lines and CSV rows at the start of a poll as row blocks. After the first unusual record, the rest of the poll is records.
+// Appends the lines and table rows at the start of a poll as row blocks. After the first unusual record, the rest of the poll is records.
 //
 // A file's position passes a row before the host has seen its block. The blocks therefore stay within the limits at which a host takes
 // them whole. If it does not, the caller must move the file back. All splits share one writer, because its buffers are large.
