@@ -23,7 +23,7 @@ class Certificates:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.ca, ca_key, _ = self.issue("ca")
+        self.ca, ca_key, _ = self.issue("ca", "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python's ssl module requires it
         self.other_ca, _, _ = self.issue("other-ca")
         leaf = ("-CA", self.ca, "-CAkey", ca_key, "-addext", "basicConstraints=CA:FALSE")
         self.cert, self.key, self.cert_and_key = self.issue("localhost", *leaf, hosts="IP:127.0.0.1,DNS:localhost")

@@ -83,9 +83,12 @@ def _tls_context(ca_file: Path | None, pointer: str) -> Any:
     import ssl
 
     try:
-        return ssl.create_default_context(cafile=ca_file)
+        context = ssl.create_default_context(cafile=ca_file)
     except OSError as error:
         raise ConnectorError("http.not_sent", f"cannot read {pointer}: {error}", hint=f"{pointer} must be a readable file of PEM certificates") from None
+    # Python 3.13 and later would reject a CA without the extension keyUsage, which the C++ connectors and curl accept.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    return context
 
 
 class Transport:

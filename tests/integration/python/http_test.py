@@ -20,7 +20,7 @@ import sluice
 from sluice.errors import classify
 from sluice.testing import SinkDriver, TestContext
 
-from tests.support.certificates import make_certificate
+from tests.support.certificates import make_certificate, write_certificate
 from tests.support.command_line import main
 from tests.support.quiet_server import QuietHandler, QuietServer
 
@@ -147,6 +147,18 @@ class Client(WithApi):
         self.assertIn("certificate verify failed", self.error_of(self.api(url=server.url).get_json).text)
         files = {"ca_file": server_files[0], "cert_file": client_files[0], "key_file": client_files[1], "key_password": "sesame"}
         self.assertEqual(self.api(url=server.url, tls=files).get_json(), [1])
+
+    def test_a_private_ca_needs_no_key_usage(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        ca, ca_key = make_certificate(folder, "ca")
+        write_certificate(f"{folder}/server.pem", f"{folder}/server.key", "server", "-CA", ca, "-CAkey", ca_key)
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(f"{folder}/server.pem", f"{folder}/server.key")
+        server = QuietServer(self.handler, tls)
+        self.addCleanup(server.stop)
+        self.assertEqual(self.api(url=server.url, tls={"ca_file": ca}).get_json(), [1])
+        other_ca, _ = make_certificate(folder, "other")
+        self.assertIn("certificate verify failed", self.error_of(self.api(url=server.url, tls={"ca_file": other_ca}).get_json).text)
 
     def test_client_credentials_are_renewed_after_a_401(self):
         api = self.api(oauth2={"token_url": f"{self.url}/token", "client_id": "c", "client_secret": "s", "scope": "a b"})
