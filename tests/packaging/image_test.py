@@ -133,7 +133,7 @@ class Image(unittest.TestCase):
         start_api = "PYTHONPATH=/usr/share/sluice/python python3 -m sluice.mock_api --port 8091 >/srv/out.txt 2>&1 &"
         self.run_job(container, project.name, f"{start_api}\nuntil test -s /srv/out.txt; do sleep 0.1; done")
         stored = re.findall(r"(?m)^stored (.*)", (self.data / "out.txt").read_text())
-        self.assertEqual([json.loads(line) for line in stored], LINES.splitlines())  # the template sends a line of text as a JSON string
+        self.assertEqual([json.loads(line) for line in stored], [json.loads(line) for line in LINES.splitlines()])
 
 
 def example_job(project):
