@@ -155,6 +155,12 @@ class RowViewTests:
         self.assertEqual(self.select("_sluice_source_block_number, _version, _sluice_source_row_exists", "data ORDER BY 1"),
                          [[1, 2, None], [3, None, "x"]])
 
+    def test_columns_keep_the_names_of_virtual_columns(self):
+        self.connect(self.settings("{topic}"), "edition = 2")
+        self.deliver_rows({"_table": "orders"})
+        self.deliver_rows({"_table": "items", "_distance": 2})
+        self.assertEqual(self.select("_table, _distance", "data ORDER BY 1"), [["items", 2], ["orders", None]])
+
     def test_inferred_times_nulls_and_fractions(self):
         self.connect(self.settings() | {"id_column": "_id"}, EDITION)
         self.deliver_rows({"at": "2026-03-01T10:00:00+01:00", "amount": None, "never": None, "day": "2026-03-01", "n": 1, "ratio": 1 / 3},

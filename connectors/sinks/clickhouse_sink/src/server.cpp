@@ -116,7 +116,9 @@ void allow_query_size(std::string& url, std::string_view statement) {
 // The settings that the sink wants, unless the server lacks them or the user sets them.
 std::map<std::string, std::string> preferred_settings(const Settings& settings, bool replicates) {
   const char* const skip_unknown = settings.ignore_unknown_fields ? "1" : "0";
-  std::map<std::string, std::string> chosen{{"async_insert", "0"},
+  // Without the first setting, 26.12 rejects a column that hides a virtual one, such as _table or _distance.
+  std::map<std::string, std::string> chosen{{"allow_reserved_column_names", "1"},
+                                            {"async_insert", "0"},
                                             {"date_time_input_format", "best_effort"},
                                             {"date_time_overflow_behavior", "throw"},
                                             {"input_format_skip_unknown_fields", skip_unknown},
