@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 from tests.servers.iceberg.job import QUICK, SinkCase
 from tests.servers.iceberg.servers import PYTHON, CommitProxy, LakeTable, shared_catalog
-from tests.support.certificates import write_certificate
+from tests.support.certificates import make_certificate, write_certificate
 from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
@@ -382,12 +382,15 @@ class Setup(SinkCase):
 
     def test_the_catalog_needs_a_trusted_certificate_and_the_token(self):
         certificate, key = self.daemon.root / "certificate.pem", self.daemon.root / "key.pem"
-        write_certificate(certificate, key, "test")
+        ca, ca_key = make_certificate(self.daemon.root, "ca")  # without keyUsage, as `openssl req -x509` makes it
+        write_certificate(certificate, key, "test", "-CA", ca, "-CAkey", ca_key)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(certificate, key)
         proxy = self.enterContext(CommitProxy(tls, token="right-token"))
-        trusted = {"url": proxy.url, "tls.ca_file": str(certificate)}
+        trusted = {"url": proxy.url, "tls.ca_file": ca}
         self.assertIn("certificate verify failed", self.check(self.daemon, "doctor", url=proxy.url))
+        other_ca, _ = make_certificate(self.daemon.root, "other")
+        self.assertIn("certificate verify failed", self.check(self.daemon, "doctor", **trusted | {"tls.ca_file": other_ca}))
         self.assertIn("refused the request", self.check(self.daemon, "doctor", token="wrong-token", **trusted))
         self.start(token="right-token", **trusted)
         self.write_numbers(0, 1)

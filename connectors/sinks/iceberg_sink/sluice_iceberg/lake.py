@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import os
+import ssl
 from collections.abc import Callable, Iterator, Sequence
 from http import HTTPStatus
 from typing import Any, cast
@@ -17,7 +18,9 @@ from pyiceberg.table import Table
 from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdate
 from pyiceberg.typedef import EMPTY_DICT
 from pyiceberg.types import NestedField
+from requests.adapters import HTTPAdapter
 from sluice import ConfigError, ConnectorError, TransientError
+from urllib3.util import create_urllib3_context
 
 from .aws import ambient_region
 from .column_types import CHOSEN, checked_schema, parse_type
@@ -54,6 +57,15 @@ def _file_io(properties: frozenset[tuple[str, str]]) -> _S3FileIO:
     return _S3FileIO(dict(properties))
 
 
+class _TlsAdapter(HTTPAdapter):
+    """Accepts a CA without the extension keyUsage, as the other connectors do. urllib3 rejects it on Python 3.13 and later."""
+
+    def init_poolmanager(self, *arguments: Any, **options: Any) -> None:
+        context = create_urllib3_context()
+        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+        super().init_poolmanager(*arguments, ssl_context=context, **options)
+
+
 class _Catalog(RestCatalog):
     """Adds timeouts, and keeps the catalog's responses from choosing code, files or the daemon's credentials."""
 
@@ -81,6 +93,7 @@ class _Catalog(RestCatalog):
     def _config_headers(self, session: requests.Session) -> None:
         super()._config_headers(session)
         session.trust_env = False  # REQUESTS_CA_BUNDLE would override tls.ca_file
+        session.mount("https://", _TlsAdapter())
         session.send = functools.partial(self._send, session.send)  # type: ignore[method-assign]
 
     def _send(self, send: Callable[..., requests.Response], request: requests.PreparedRequest, **options: Any) -> requests.Response:
