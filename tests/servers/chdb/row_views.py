@@ -155,11 +155,16 @@ class RowViewTests:
         self.assertEqual(self.select("_sluice_source_block_number, _version, _sluice_source_row_exists", "data ORDER BY 1"),
                          [[1, 2, None], [3, None, "x"]])
 
-    def test_columns_keep_the_names_of_virtual_columns(self):
+    def test_no_column_hides_a_virtual_column(self):
         self.connect(self.settings("{topic}"), "edition = 2")
-        self.deliver_rows({"_table": "orders"})
-        self.deliver_rows({"_table": "items", "_distance": 2})
-        self.assertEqual(self.select("_table, _distance", "data ORDER BY 1"), [["items", 2], ["orders", None]])
+        self.server.query(f"CREATE TABLE {self.name}.probe (n Int8) ENGINE = MergeTree PARTITION BY n ORDER BY n")
+        columns = self.server.query(f"DESCRIBE {self.name}.probe SETTINGS describe_include_virtual_columns = 1")
+        names = [line.split("\t")[0] for line in columns.splitlines()[1:]]
+        self.assertIn("_distance", names)
+        self.deliver_rows({"n": 1, "_table": "a"})
+        self.deliver_rows({"n": 2} | dict.fromkeys(names, "b"))
+        stored = self.select(", ".join(f"_sluice_source{name}" for name in names), "data ORDER BY n")
+        self.assertEqual(stored, [["a" if name == "_table" else None for name in names], ["b"] * len(names)])
 
     def test_inferred_times_nulls_and_fractions(self):
         self.connect(self.settings() | {"id_column": "_id"}, EDITION)

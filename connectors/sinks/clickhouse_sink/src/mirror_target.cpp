@@ -87,10 +87,11 @@ void MirrorTarget::update_views(const std::string& name, const std::string& leav
   views_.update(remaining, std::move(hidden));
 }
 
-StoredNames MirrorTarget::names_in(MirrorTables::Definition stored, const mirror::Table& source) {
-  return StoredNames([stored = std::move(stored), &source](std::string_view name) {
+StoredNames MirrorTarget::names_in(MirrorTables::Definition stored, const mirror::Table& source) const {
+  return StoredNames([stored = std::move(stored), &source, reserves_all = server_.dialect().reserves_virtual_names](std::string_view name) {
     if (stored && stored->columns.contains(substitute_name(name))) return true;
     if (stored && stored->columns.contains(name)) return stored->is_sinks_column(name);
+    if (is_computed_column(name)) return reserves_all;
     if (name != kRowIdColumn) return true;
     // That name is free unless it would mark the table as keyless.
     const std::vector<std::string> key = key_names(source.columns);

@@ -62,7 +62,7 @@ class MirrorTarget final : public mirror::TableTarget {
   [[nodiscard]] bool needs_new_definition(const MirrorTable& live, const mirror::Table& staging);
   void create_staging(const mirror::Table& staging);
   // The column names of `stored`, or of a new table for `source` if it is null.
-  [[nodiscard]] static StoredNames names_in(MirrorTables::Definition stored, const mirror::Table& source);
+  [[nodiscard]] StoredNames names_in(MirrorTables::Definition stored, const mirror::Table& source) const;
   [[nodiscard]] StoredNames names_in(const mirror::Table& source) { return names_in(tables_.find(locate(source).table), source); }
   // These apply the names, and `unsigned_integers`.
   [[nodiscard]] TableColumn as_stored(TableColumn column, const StoredNames& names) const;

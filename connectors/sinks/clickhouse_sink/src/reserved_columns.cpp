@@ -8,7 +8,10 @@
 namespace sluice::clickhouse_sink {
 namespace {
 
-constexpr std::array<std::string_view, 3> kServersColumns{"_block_number", "_block_offset", "_row_exists"};
+constexpr auto kStoredVirtualColumns = std::to_array<std::string_view>({"_block_number", "_block_offset", "_row_exists"});
+constexpr auto kComputedVirtualColumns = std::to_array<std::string_view>(
+    {"_database", "_disk_name", "_distance", "_part", "_part_data_version", "_part_granule_offset", "_part_index", "_part_offset",
+     "_part_starting_offset", "_part_uuid", "_partition_id", "_partition_value", "_sample_factor", "_table"});
 constexpr std::array<std::string_view, 3> kMirrorsColumns{kVersionColumn, kDeletedColumn, kRowIdColumn};
 
 struct Substitution {
@@ -19,7 +22,8 @@ struct Substitution {
 
 std::vector<Substitution> list_substitutions() {
   std::vector<Substitution> all;
-  for (const auto& names : {kServersColumns, kMirrorsColumns}) {
+  using Names = std::span<const std::string_view>;
+  for (const Names names : {Names(kStoredVirtualColumns), Names(kComputedVirtualColumns), Names(kMirrorsColumns)}) {
     for (const std::string_view name : names) {
       const std::string stored = std::string("_sluice_source").append(name);
       all.push_back({name, std::string(name), stored});
@@ -38,8 +42,12 @@ const Substitution* find_substitution(std::string_view name, std::string Substit
 
 }  // namespace
 
+bool is_computed_column(std::string_view name) {
+  return std::ranges::count(kComputedVirtualColumns, name) > 0;
+}
+
 bool is_servers_column(std::string_view name) {
-  return name.starts_with('_') && std::ranges::count(kServersColumns, name) > 0;
+  return name.starts_with('_') && (std::ranges::count(kStoredVirtualColumns, name) > 0 || is_computed_column(name));
 }
 
 bool is_reserved_column(std::string_view name) {

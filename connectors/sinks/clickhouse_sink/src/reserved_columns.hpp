@@ -14,7 +14,9 @@
 
 namespace sluice::clickhouse_sink {
 
-// True for the virtual columns that no MergeTree table may define.
+// True for the virtual columns that a MergeTree table may define unless the server has Dialect::reserves_virtual_names.
+[[nodiscard]] bool is_computed_column(std::string_view name);
+// True for all virtual columns of a MergeTree table.
 [[nodiscard]] bool is_servers_column(std::string_view name);
 // True for those, and for the columns that a mirror adds.
 [[nodiscard]] bool is_reserved_column(std::string_view name);

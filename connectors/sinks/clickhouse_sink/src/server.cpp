@@ -116,9 +116,7 @@ void allow_query_size(std::string& url, std::string_view statement) {
 // The settings that the sink wants, unless the server lacks them or the user sets them.
 std::map<std::string, std::string> preferred_settings(const Settings& settings, bool replicates) {
   const char* const skip_unknown = settings.ignore_unknown_fields ? "1" : "0";
-  // Without the first setting, 26.12 rejects a column that hides a virtual one, such as _table or _distance.
-  std::map<std::string, std::string> chosen{{"allow_reserved_column_names", "1"},
-                                            {"async_insert", "0"},
+  std::map<std::string, std::string> chosen{{"async_insert", "0"},
                                             {"date_time_input_format", "best_effort"},
                                             {"date_time_overflow_behavior", "throw"},
                                             {"input_format_skip_unknown_fields", skip_unknown},
@@ -167,6 +165,8 @@ void Server::negotiate() {
   if (raw != settings_.settings.end() && raw->second == "1" && known.contains(kRawNumberSetting))
     append_query_parameter(dialect_.url, kRawNumberSetting, known[kRawNumberSetting] = "1");
   dialect_.supports_tokens = known.contains(kTokenSetting);
+  // That setting is no cure: with it, a query of an added column _distance or _part_offset crashes the server.
+  dialect_.reserves_virtual_names = known.contains("allow_reserved_column_names");
   dialect_.reads_numbers_as_seconds = known.contains(kRawNumberSetting) && known.at(kRawNumberSetting) == "0";
   dialect_.replaces_nulls = known.contains(kNullSetting) && known.at(kNullSetting) == "1" && !settings_.settings.contains(kNullSetting);
   if (settings_.native_types) {

@@ -20,6 +20,7 @@ struct Dialect {
   bool supports_tokens = false;
   bool reads_numbers_as_seconds = false;  // in a DateTime64 column; before 26.8 they are ticks
   bool replaces_nulls = false;            // with defaults, although `settings` does not ask for that
+  bool reserves_virtual_names = false;    // all of them, such as _part and _table; earlier servers reserve only the stored ones
   bool replicates = false;                // new tables need a replicated engine
 };
 
