@@ -58,6 +58,17 @@ def descendants(pid):
     return found
 
 
+def working_children(pid):
+    """Maps the processes of connectors and steps to their commands. Other children, such as a plugin's probe, end by themselves."""
+    found = {}
+    for child in descendants(pid):
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            words = Path(f"/proc/{child}/cmdline").read_text().split("\0")
+            if "--serve" in words or any(word.endswith("/step.py") for word in words):
+                found[child] = words
+    return found
+
+
 def has_signal(pid, signal_set, number):
     fields = dict(line.split(":", 1) for line in Path(f"/proc/{pid}/status").read_text().splitlines())
     return int(fields[signal_set], 16) >> (number - 1) & 1
@@ -86,8 +97,8 @@ class ServiceStop(unittest.TestCase):
         self.addCleanup(gate.set)
         return server.url, bodies, gate
 
-    def job(self, sink, settings=""):
-        daemon = self.enterContext(python_daemon({"job": job_section("source", "file_source", paths=["../in.log"]) + sink}, settings))
+    def job(self, sink, settings="", **source):
+        daemon = self.enterContext(python_daemon({"job": job_section("source", "file_source", paths=["../in.log"], **source) + sink}, settings))
         daemon.write("plugins/poster.py", POSTER)
         daemon.write("in.log", '{"id":1}\n')
         return daemon
@@ -95,10 +106,11 @@ class ServiceStop(unittest.TestCase):
     def assert_stop_commits_the_batch(self, daemon, bodies, gate, number):
         daemon.start()
         wait_for(lambda: bodies, "the first request")
-        children = descendants(daemon.process.pid)
+        children = working_children(daemon.process.pid)
         self.assertTrue(children)
         signal_and_wait([*children, daemon.process.pid], number)
-        self.assertEqual([pid for pid in children if has_ended(pid)], [])
+        self.assertEqual([command for pid, command in children.items() if has_ended(pid)], [], daemon.log())
+        wait_for(lambda: daemon.http("GET", "/ready")[0] == 503, "the start of the shutdown")
         gate.set()
         self.assertEqual(daemon.process.wait(90), 0, daemon.log())
         wait_for(lambda: all(map(has_ended, children)), "the end of the daemon's children")
@@ -117,11 +129,12 @@ class ServiceStop(unittest.TestCase):
                     self.assert_stop_commits_the_batch(daemon, bodies, gate, number)
 
     def test_transform_processes_finish_their_batch(self):
+        """The steps are the source's. A sink's steps run ahead of its writes, so they can see a record again after a stop."""
         for number in (signal.SIGTERM, signal.SIGINT):
             with self.subTest(number.name):
                 url, bodies, gate = self.receiver()
                 steps = [{"type": "jq", "program": "{n: [.id] | add}"}, {"type": "python", "script": "../step.py", "timeout": "2m", "settings": {"url": url}}]
-                daemon = self.job(job_section("sink", "null_sink", transforms=steps))
+                daemon = self.job(job_section("sink", "null_sink"), transforms=steps)
                 daemon.write("step.py", POSTING_STEP)
                 self.assert_stop_commits_the_batch(daemon, bodies, gate, number)
 
