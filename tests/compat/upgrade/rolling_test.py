@@ -5,6 +5,7 @@ BUILD is a release build, because the previous release cannot load plugins that 
 """
 import hashlib
 import json
+import os
 import shutil
 import subprocess
 import sys
@@ -27,6 +28,8 @@ NEWEST_LEVEL = 5
 RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
+# The nodes get Debian's Python, because the earlier releases cannot run a plugin on a build without os.pidfd_open, such as conda-forge's.
+os.environ["PATH"] = f"/usr/bin:{os.environ['PATH']}"
 
 
 def stored_bytes(node):

@@ -8,6 +8,7 @@ import itertools
 import os
 import sys
 import threading
+import traceback
 from concurrent.futures import ThreadPoolExecutor
 
 from confluent_kafka import KafkaException
@@ -33,7 +34,11 @@ def transact(servers, topic, hold):
     """`hold` runs inside each transaction, and returns whether another one follows."""
     writer, group = Writer(servers, topic, transaction_timeout_ms=900_000), consumer(servers, group=topic)
     for number in itertools.count(1):
-        writer.begin(topic, [str(number)], (0, 1))
+        # Writer.begin also requests metadata, and librdkafka does not move that request to another node if its node stops.
+        writer.producer.begin_transaction()
+        for partition in 0, 1:
+            writer.producer.produce(topic, str(number), partition=partition)
+        assert writer.producer.flush(60) == 0
         has_offset = repeat(lambda: writer.add_offset(group, topic, number))
         continues = hold()
         committed = has_offset and number % 3 and repeat(writer.commit)
@@ -43,15 +48,22 @@ def transact(servers, topic, hold):
             return
 
 
+def exit_on_error(future):
+    """The main thread may be waiting for input, and would not notice the failure."""
+    if error := future.exception():
+        traceback.print_exception(error)
+        os._exit(1)
+
+
 def main(servers):
     done = threading.Event()
     with ThreadPoolExecutor() as pool:
         paid = pool.submit(transact, servers, "s.paid", lambda: not done.wait(0.05))
+        paid.add_done_callback(exit_on_error)
         try:
-            transact(servers, "s.held", lambda: sys.stdin.readline() and not paid.done())
+            transact(servers, "s.held", sys.stdin.readline)
         finally:
             done.set()
-        paid.result()
 
 
 if __name__ == "__main__":
