@@ -4,8 +4,10 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -16,9 +18,14 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.ConsumerRecords;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.apache.kafka.tools.ConsumerPerformance;
@@ -100,12 +107,43 @@ public class KafkaLoad {
     writers.forEach(Writer::close);
   }
 
+  /** The checksum does not depend on the order of the values. The time excludes closing the consumer, which waits for its last fetch. */
+  record Reading(long checksum, long endedAt) {}
+
+  static Reading readAll(String servers, String topic, int records) {
+    Map<String, Object> settings = Map.of("bootstrap.servers", servers, "auto.offset.reset", "earliest");
+    try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+      consumer.assign(consumer.partitionsFor(topic).stream().map(part -> new TopicPartition(topic, part.partition())).toList());
+      long sum = 0;
+      for (int read = 0; read < records;) {
+        ConsumerRecords<byte[], byte[]> polled = consumer.poll(Duration.ofMinutes(1));
+        if (polled.isEmpty()) throw new IllegalStateException(topic + " has only " + read + " of " + records + " records");
+        for (ConsumerRecord<byte[], byte[]> record : polled) sum += Arrays.hashCode(record.value());
+        read += polled.count();
+      }
+      return new Reading(sum, System.nanoTime());
+    }
+  }
+
+  /** Prints the elapsed seconds, and then the checksum of each consumer. */
+  static void read(String servers, String topic, int consumers, int records) throws Exception {
+    try (ExecutorService threads = Executors.newFixedThreadPool(consumers)) {
+      long started = System.nanoTime();
+      List<Future<Reading>> futures = threads.invokeAll(Collections.<Callable<Reading>>nCopies(consumers, () -> readAll(servers, topic, records)));
+      List<Reading> readings = new ArrayList<>();
+      for (Future<Reading> future : futures) readings.add(future.get());
+      System.out.println((readings.stream().mapToLong(Reading::endedAt).max().orElseThrow() - started) / 1e9);
+      for (Reading reading : readings) System.out.println(reading.checksum());
+    }
+  }
+
   static void run(String command, String[] words) throws Exception {
     switch (command) {
       case "create" -> create(words[0], words[1], Integer.parseInt(words[2]));
       case "flush-every" -> flushEvery(words[0], words[1]);
       case "produce" -> ProducerPerformance.main(words);
       case "consume" -> ConsumerPerformance.main(words);
+      case "read" -> read(words[0], words[1], Integer.parseInt(words[2]), Integer.parseInt(words[3]));
       case "transact" ->
           transact(words[0], words[1], Path.of(words[2]), Integer.parseInt(words[3]), Integer.parseInt(words[4]), Double.parseDouble(words[5]));
       default -> throw new IllegalArgumentException("unknown command " + command);

@@ -5,6 +5,7 @@ Needs a release build and tests/servers/kafka_clients/install.sh. The clients an
 every write. The jobs:
 
   plain         ProducerPerformance at full speed, and then ConsumerPerformance
+  zstd          ProducerPerformance with zstd; then one consumer, and then four at once, each read every record
   latency       ProducerPerformance at 10,000 records/s
   transactions  small transactions from one producer and from several, and large ones; a read_committed consumer checks each record
 
@@ -29,11 +30,12 @@ from tests.support.daemon import Daemon
 from tests.support.kafka_broker import PARTITIONS, Broker, tool_command
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
-JOBS = ("plain", "latency", "transactions")
+JOBS = ("plain", "zstd", "latency", "transactions")
 VALUE_BYTES = 100
 STEADY_RATE = 10_000  # records/s, for a latency without the producer's own queue
 SMALL, LARGE = 10, 50_000  # records in a transaction
 PRODUCERS = 8
+CONSUMERS = 4
 KAFKA_DEFAULTS = "num.network.threads=3\nlog.cleaner.dedupe.buffer.size=134217728\ntransaction.state.log.num.partitions=50\n"
 NEVER = 2**63 - 1
 
@@ -63,6 +65,7 @@ class Load:
     def __init__(self, process: "subprocess.Popen[str]", directory: Path, options: argparse.Namespace) -> None:
         self.process, self.directory, self.options = process, directory, options
         self.topics = 0
+        self.checksums: set[str] = set()  # of the job `zstd`
         generator = random.Random(1)  # noqa: S311
         self.values = read_sample(options.logs) if options.logs else [
             "".join(generator.choices(string.ascii_uppercase, k=VALUE_BYTES)).encode() + b"\n" for _ in range(20_000)]
@@ -89,10 +92,10 @@ class Load:
         os.sync()
         return topic
 
-    def produce(self, target: Target, topic: str, records: int, rate: int) -> tuple[float, float]:
+    def produce(self, target: Target, topic: str, records: int, rate: int, *properties: str) -> tuple[float, float]:
         """Returns records/s and the 99th percentile of the latency in ms."""
         line = self.call("produce", "--topic", topic, "--num-records", records, "--payload-file", self.values_file, "--throughput", rate,
-                         "--producer-props", f"bootstrap.servers={target.servers}")[-1]
+                         "--producer-props", f"bootstrap.servers={target.servers}", *properties)[-1]
         found = re.match(rf"{records} records sent, ([\d.]+) records/sec.* (\d+) ms 99th", line)
         assert found, line
         return float(found[1]), float(found[2])
@@ -108,6 +111,20 @@ class Load:
             columns = self.call("consume", "--bootstrap-server", target.servers, "--topic", topic, "--group", topic, "--messages", records)[-1].split(", ")
             target.record("consume, records/s", float(columns[-1]))
         assert int(columns[4]) == records, columns
+
+    def zstd(self, target: Target) -> None:
+        topic, records = self.new_topic(target), self.options.records
+        touch_memory(records * self.values_file.stat().st_size // len(self.values))
+        with target.cpu_time("produce with zstd", records):
+            target.record("produce with zstd, records/s", self.produce(target, topic, records, -1, "compression.type=zstd")[0])
+        for consumers in 1, CONSUMERS:
+            measure = f"zstd to {consumers} consumer(s)"
+            with target.cpu_time(measure, consumers * records):
+                seconds, *checksums = self.call("read", target.servers, topic, consumers, records)
+                target.record(f"{measure}, records/s", consumers * records / float(seconds))
+            # ProducerPerformance chooses its values with a fixed seed.
+            self.checksums.update(checksums)
+            assert len(self.checksums) == 1, f"{target.name} returned other values than an earlier round or server"
 
     def latency(self, target: Target) -> None:
         target.record(f"p99 at {STEADY_RATE:,} records/s, ms", self.produce(target, self.new_topic(target), 5 * STEADY_RATE, STEADY_RATE)[1])
@@ -144,7 +161,7 @@ def report(targets: list[Target]) -> None:
         print(f"| {measure} | {' | '.join(cells)} |")
     print("| peak memory, MiB | " + " | ".join(f"{target.running.counter('status', 'VmHWM') / 1024:.0f}" for target in targets) + " |")
     print("Aims: produce 3 times Kafka with fsync and 0.8 times Kafka without; transactions 1 times Kafka with fsync; "
-          "1 times the baseline; a tenth of Kafka's memory")
+          "zstd 1 times Kafka without fsync; 1 times the baseline; a tenth of Kafka's memory")
 
 
 def start_sluice(cleanup: contextlib.ExitStack, name: str, build: Path) -> Target:
@@ -167,7 +184,7 @@ def main() -> None:
     parser.add_argument("--jobs", nargs="+", choices=JOBS, default=list(JOBS))
     parser.add_argument("--logs", nargs="+", type=Path, help=f"UTF-8 log files, whose lines replace the values of {VALUE_BYTES} random letters")
     parser.add_argument("--baseline", type=Path, help="an earlier release, as a further peer of the jobs without transactions")
-    parser.add_argument("--records", type=int, default=5_000_000, help="of the job `plain`")
+    parser.add_argument("--records", type=int, default=5_000_000, help="of the jobs `plain` and `zstd`")
     parser.add_argument("--seconds", type=float, default=5, help="of each case of the job `transactions`")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--alone", action="store_true", help="leave out Kafka")

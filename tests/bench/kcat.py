@@ -5,6 +5,7 @@ Needs a release build and tests/servers/kafka/install.sh. Sluice has its default
 
   zstd        produce to three partitions with zstd
   consume     read those records, which both servers send with zstd
+  consumers   the same with four consumers at once, of which each reads every record
   plain       read records that were produced without compression
   partitions  produce keyed records to 100 partitions in batches of at most ten
 
@@ -22,14 +23,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.bench.job_runs import Running
-from tests.bench.jobs import touch_memory, unordered_digest
-from tests.bench.kafka_api import KAFKA_DEFAULTS
+from tests.bench.jobs import read_sample, touch_memory, unordered_digest
+from tests.bench.kafka_api import CONSUMERS, KAFKA_DEFAULTS
 from tests.bench.parse_jobs import json_line
 from tests.support.daemon import Daemon
 from tests.support.kafka_broker import PARTITIONS, Broker, tool_command
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
-CASES = ("zstd", "consume", "plain", "partitions")
+CASES = ("zstd", "consume", "consumers", "plain", "partitions")
 MANY_PARTITIONS = 100
 AIM_MIB = 128
 
@@ -46,38 +47,45 @@ class Server:
         subprocess.run([*tool_command("org.apache.kafka.tools.TopicCommand"), "--bootstrap-server", self.address, "--create", "--topic", topic,
                         "--partitions", str(partitions)], stdout=subprocess.DEVNULL, check=True)
 
-    def measure(self, case: str, records: int, output: Path, *arguments: str) -> None:
-        with output.open("wb") as file:
+    def measure(self, case: str, records: int, outputs: list[Path], *arguments: str) -> None:
+        """Runs a client for each output. `records` is their total."""
+        with contextlib.ExitStack() as cleanup:
+            files = [cleanup.enter_context(output.open("wb")) for output in outputs]
             started, cpu = time.monotonic(), self.running.cpu_seconds()
-            subprocess.run(["kcat", "-q", "-b", self.address, *arguments], stdout=file, check=True)
+            clients = [cleanup.enter_context(subprocess.Popen(["kcat", "-q", "-b", self.address, *arguments], stdout=file)) for file in files]
+            if any(client.wait() for client in clients):
+                raise SystemExit(f"kcat failed in the case {case} on {self.name}")
         print(f"{self.name}, {case}: {time.monotonic() - started:.2f} s", file=sys.stderr)
         self.rates.setdefault(case, []).append(records / (time.monotonic() - started))
         self.cpu_us.setdefault(case, []).append(1e6 * (self.running.cpu_seconds() - cpu) / records)
+
+    def consume(self, case: str, topic: str, lines: Path, records: int, consumers: int = 1) -> None:
+        outputs = [lines.with_name(f"output{number}") for number in range(consumers)]
+        self.measure(case, consumers * records, outputs, "-C", "-t", topic, "-o", "beginning", "-c", str(records))
+        assert {unordered_digest([output]) for output in outputs} == {unordered_digest([lines])}
 
     def count(self, topic: str, partitions: int) -> int:
         return sum(int(line.split()[-1]) for line in kcat(self.address, "-Q", *(f"-t{topic}:{n}:-1" for n in range(partitions))).splitlines())
 
 
-def write_records(path: Path, records: int, keyed: bool) -> None:
-    generator = random.Random(1)  # noqa: S311
-    sample = [json_line(generator, n)[0] for n in range(50_000)]
-    with path.open("w") as file:
-        file.writelines(f"{n}\t{sample[n % len(sample)]}\n" if keyed else f"{sample[n % len(sample)]}\n" for n in range(records))
+def write_records(path: Path, sample: list[bytes], records: int, keyed: bool) -> None:
+    with path.open("wb") as file:
+        file.writelines((b"%d\t" % n if keyed else b"") + sample[n % len(sample)] for n in range(records))
 
 
 def run_round(server: Server, topic: str, directory: Path, options: argparse.Namespace) -> None:
-    output, lines = directory / "output", directory / "lines"
-    if "zstd" in options.cases or "consume" in options.cases:
+    output, lines = [directory / "output"], directory / "lines"
+    if {"zstd", "consume", "consumers"} & set(options.cases):
         server.measure("zstd", options.records, output, "-P", "-t", topic, "-z", "zstd", "-l", str(lines))
         assert server.count(topic, PARTITIONS) == options.records
     if "consume" in options.cases:
-        server.measure("consume", options.records, output, "-C", "-t", topic, "-o", "beginning", "-c", str(options.records))
-        assert unordered_digest([output]) == unordered_digest([lines])
+        server.consume("consume", topic, lines, options.records)
+    if "consumers" in options.cases:
+        server.consume("consumers", topic, lines, options.records, CONSUMERS)
     if "plain" in options.cases:
         kcat(server.address, "-P", "-t", f"{topic}-plain", "-l", lines)
         os.sync()
-        server.measure("plain", options.records, output, "-C", "-t", f"{topic}-plain", "-o", "beginning", "-c", str(options.records))
-        assert unordered_digest([output]) == unordered_digest([lines])
+        server.consume("plain", f"{topic}-plain", lines, options.records)
     if "partitions" in options.cases:
         before = server.count("many", MANY_PARTITIONS)
         server.measure("partitions", options.keyed, output, "-P", "-t", "many", "-K", "\t", "-X", "batch.num.messages=10", "-l", str(directory / "keyed"))
@@ -97,6 +105,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path, help="build directory")
     parser.add_argument("--cases", nargs="+", choices=CASES, default=list(CASES))
+    parser.add_argument("--logs", nargs="+", type=Path, help="log files, whose lines replace the generated JSON")
     parser.add_argument("--records", type=int, default=2_000_000)
     parser.add_argument("--keyed", type=int, default=500_000, help="records of the case `partitions`")
     parser.add_argument("--rounds", type=int, default=3)
@@ -104,8 +113,10 @@ def main() -> None:
     options = parser.parse_args()
     with contextlib.ExitStack() as cleanup:
         directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-kcat-")))
-        write_records(directory / "lines", options.records, keyed=False)
-        write_records(directory / "keyed", options.keyed, keyed=True)
+        generator = random.Random(1)  # noqa: S311
+        sample = read_sample(options.logs) if options.logs else [f"{json_line(generator, n)[0]}\n".encode() for n in range(50_000)]
+        write_records(directory / "lines", sample, options.records, keyed=False)
+        write_records(directory / "keyed", sample, options.keyed, keyed=True)
         daemon = cleanup.enter_context(Daemon(options.build, settings=f"{LISTENER}default_partitions = {PARTITIONS}\n", runtime_dir=None)).start()
         assert daemon.process
         servers = [Server("Sluice", bootstrap(daemon), Running(daemon.process, 0))]

@@ -16,11 +16,12 @@ from pathlib import Path
 from statistics import median
 
 from tests.bench.jobs import SAMPLE_LOG
-from tests.bench.tables import copies, files, lake, mirrors, small_tables
+from tests.bench.tables import conversions, copies, files, lake, mirrors, small_tables
 from tests.bench.tables.costs import Cost
 from tests.bench.tables.testbed import PEER_PYTHON, Testbed
 
 BASELINE = "the baseline"
+DISTANT_MS = 20
 
 
 @dataclass(frozen=True)
@@ -31,20 +32,30 @@ class Job:
     run: Callable[[Testbed, bool], Cost]  # runs the peer if the flag is set
     peer_program: str = ""
     has_server: bool = True
+    distant_aim: float | None = None  # replaces `aim` from DISTANT_MS on
+    by_cpu: bool = False  # the ratio compares the tools' CPU time, not the elapsed time
+
+
+def conversion(title: str, aim: float, source_format: str, destination: str, by_cpu: bool = False) -> Job:
+    return Job(title, "DuckDB", aim, partial(conversions.convert, source_format, destination), has_server=False, by_cpu=by_cpu)
 
 
 JOBS = {
-    "csv-postgres": Job("CSV to PostgreSQL", "`\\copy`", 1.3, copies.csv_to_postgres),
-    "postgres-postgres": Job("PostgreSQL to PostgreSQL", "`pg_dump` into `psql`", 1.2, partial(copies.postgres_to_postgres, "orders")),
+    "csv-postgres": Job("CSV to PostgreSQL", "`\\copy`", 1.3, copies.csv_to_postgres, distant_aim=1),
+    "postgres-postgres": Job("PostgreSQL to PostgreSQL", "`pg_dump` into `psql`", 1.2, partial(copies.postgres_to_postgres, "orders"), distant_aim=1),
     "rich-types": Job("PostgreSQL to PostgreSQL, with `jsonb`, an enum, an array and `bytea`", "`pg_dump` into `psql`", 1.2,
                       partial(copies.postgres_to_postgres, "documents")),
     "small-copy": Job("Many small tables", "`pg_dump` into `psql`", 1.5, partial(small_tables.copy, False)),
     "small-move": Job("Many small tables, with their schema", "pgcopydb", 1, partial(small_tables.copy, True), "pgcopydb"),
     "first-copy": Job("Mirror, first copy", "a subscription", 1.2, mirrors.first_copy),
-    "backlog": Job("Mirror, backlog", "a subscription", 1.1, mirrors.backlog),
+    "first-copy-dump": Job("Mirror, first copy", "`pg_dump` into `psql`", 1, mirrors.first_copy_beside_dump),
+    "backlog": Job("Mirror, backlog", "a subscription", 1.1, mirrors.backlog, distant_aim=0.9),
     "mariadb-postgres": Job("MariaDB to PostgreSQL", "pgloader", 4, copies.mariadb_to_postgres, "pgloader"),
     "postgres-parquet": Job("PostgreSQL to Parquet", "ADBC and pyarrow", 1, copies.postgres_to_parquet),
-    "csv-parquet": Job("CSV to Parquet", "DuckDB", 0.6, copies.csv_to_parquet, has_server=False),
+    "csv-parquet": conversion("CSV to a directory of Parquet files", 0.8, "csv", ""),
+    "csv-parquet-file": conversion("CSV to one Parquet file", 0.8, "csv", "orders.parquet"),
+    "jsonl-parquet": conversion("JSON Lines to Parquet, by CPU time", 0.7, "jsonl", "orders.parquet", by_cpu=True),
+    "parquet-csv": conversion("Parquet to CSV, by CPU time", 0.7, "parquet", "orders.csv", by_cpu=True),
     "iceberg": Job("Iceberg, first load", "pyiceberg", 0.5, lake.first_load),
     "lines": Job("Log lines, file to file", "Fluent Bit, synced", 4, files.log_lines, "fluent-bit", has_server=False),
     "job-csv": Job("CSV to PostgreSQL, as a job", BASELINE, 1, partial(copies.job_to_postgres, "csv")),
@@ -67,9 +78,10 @@ def report(job: Job, round_trip_ms: float, ours: list[Cost], theirs: list[Cost])
     memory = f"{max(run.peak_mib for run in ours):.0f} MiB" + (f", and {children:.0f} MiB in child processes" if children else "")
     comparison = ["not run", "", "", ""]
     if theirs:
-        ratios = [peer.seconds / own.seconds for own, peer in zip(ours, theirs, strict=True)]
+        ratios = [peer.tool_cpu / own.tool_cpu if job.by_cpu else peer.seconds / own.seconds for own, peer in zip(ours, theirs, strict=True)]
+        aim = job.distant_aim if job.distant_aim and round_trip_ms >= DISTANT_MS else job.aim
         spread = f" ({min(ratios):.2f} to {max(ratios):.2f})" if len(ratios) > 1 else ""
-        comparison = [rate(theirs), cpu(theirs), f"{median(ratios):.2f}{spread}", f"{job.aim}: {'met' if median(ratios) >= job.aim else 'missed'}"]
+        comparison = [rate(theirs), cpu(theirs), f"{median(ratios):.2f}{spread}", f"{aim}: {'met' if median(ratios) >= aim else 'missed'}"]
     print("|", " | ".join([job.title, f"{round_trip_ms:g} ms", rate(ours), cpu(ours), memory, job.peer, *comparison]), "|", flush=True)
 
 
@@ -120,7 +132,7 @@ def main() -> None:
     if options.against_baseline:
         if not options.baseline:
             parser.error("--against-baseline needs --baseline")
-        jobs = [replace(job, peer=BASELINE, aim=1, peer_program="") for job in jobs]
+        jobs = [replace(job, peer=BASELINE, aim=1, distant_aim=None, peer_program="") for job in jobs]
     programs = ["/usr/bin/time", str(PEER_PYTHON), *(job.peer_program for job in jobs if job.peer_program and not options.alone)]
     if missing := [name for name in programs if not shutil.which(name)]:
         parser.error(f"{missing[0]} is not installed; see tests/bench/README.md")

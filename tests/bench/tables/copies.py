@@ -5,7 +5,7 @@ from pathlib import Path
 from tests.bench.jobs import scratch
 from tests.bench.tables import data
 from tests.bench.tables.costs import Cost
-from tests.bench.tables.testbed import DUCKDB, PEER_PYTHON, Testbed, file_digest
+from tests.bench.tables.testbed import PEER_PYTHON, Testbed, file_digest
 from tests.servers.postgres.database import Database
 from tests.support.catalogue import PASSWORD
 from tests.support.connector_files import job_section
@@ -69,13 +69,5 @@ def postgres_to_parquet(bed: Testbed, is_peer: bool) -> Cost:
     source = bed.source_uri("orders")
     with scratch() as lake:
         cost = bed.run([PEER_PYTHON, "-c", ADBC, source, lake / "orders.parquet"] if is_peer else sluice_copy(bed, source, f"{lake}/"), [bed.source])
-        data.require_equal(file_digest(f"'{lake}/**/*.parquet'"), bed.csv_digest)
-    return cost
-
-
-def csv_to_parquet(bed: Testbed, is_peer: bool) -> Cost:
-    with scratch() as lake:
-        peer = [str(PEER_PYTHON), "-c", DUCKDB, f"COPY (FROM '{bed.csv}') TO '{lake}/orders.parquet'"]
-        cost = bed.run(peer if is_peer else sluice_copy(bed, bed.csv, f"{lake}/"))
         data.require_equal(file_digest(f"'{lake}/**/*.parquet'"), bed.csv_digest)
     return cost

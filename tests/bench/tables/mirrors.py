@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from tests.bench.job_runs import TIMEOUT_SECONDS
 from tests.bench.mirror import Side, Subscription
 from tests.bench.tables import data
+from tests.bench.tables.copies import postgres_to_postgres
 from tests.bench.tables.costs import Cost, measure
 from tests.bench.tables.testbed import Testbed
 from tests.servers.postgres.database import Database
@@ -92,6 +93,10 @@ def catch_up(bed: Testbed, side: Side, changes: int, expected: object) -> Cost:
 def first_copy(bed: Testbed, is_peer: bool) -> Cost:
     with new_mirror(bed, is_peer) as side:
         return catch_up(bed, side, bed.rows, bed.digests["orders"])
+
+
+def first_copy_beside_dump(bed: Testbed, is_peer: bool) -> Cost:
+    return postgres_to_postgres("orders", bed, is_peer) if is_peer else first_copy(bed, is_peer)
 
 
 def backlog(bed: Testbed, is_peer: bool) -> Cost:

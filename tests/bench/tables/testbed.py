@@ -97,6 +97,17 @@ class Testbed(contextlib.ExitStack):
     def json_lines(self) -> Path:
         return self.export("orders.rows", "row_to_json(orders)")  # a log would get two more columns
 
+    def input_file(self, extension: str) -> Path:
+        """The table orders as "csv", "jsonl" or "parquet". DuckDB writes the Parquet file."""
+        path = self.directory / f"orders.{extension}"
+        if extension == "csv":
+            return self.csv
+        if not path.exists() and extension == "jsonl":
+            path.hardlink_to(self.json_lines)
+        elif not path.exists():
+            subprocess.run([PEER_PYTHON, "-c", DUCKDB, f"COPY (FROM '{self.csv}') TO '{path}'"], stdout=subprocess.DEVNULL, check=True)
+        return path
+
     @cached_property
     def csv_digest(self) -> str:
         return file_digest(f"read_csv('{self.csv}', all_varchar = true)")
