@@ -392,6 +392,9 @@ class Setup(SinkCase):
         other_ca, _ = make_certificate(self.daemon.root, "other")
         self.assertIn("certificate verify failed", self.check(self.daemon, "doctor", **trusted | {"tls.ca_file": other_ca}))
         self.assertIn("refused the request", self.check(self.daemon, "doctor", token="wrong-token", **trusted))
+        signed = {"rest.sigv4-enabled": "true", "rest.signing-region": "eu-west-1", "client.access-key-id": "id", "client.secret-access-key": "key"}
+        signing = {f'properties."{name}"': value for name, value in signed.items()}
+        self.assertIn("refused the request", self.check(self.daemon, "doctor", **signing, **trusted))
         self.start(token="right-token", **trusted)
         self.write_numbers(0, 1)
         self.assertEqual(self.table.values("n"), [0])

@@ -57,13 +57,11 @@ def _file_io(properties: frozenset[tuple[str, str]]) -> _S3FileIO:
     return _S3FileIO(dict(properties))
 
 
-class _TlsAdapter(HTTPAdapter):
-    """Accepts a CA without the extension keyUsage, as the other connectors do. urllib3 rejects it on Python 3.13 and later."""
-
-    def init_poolmanager(self, *arguments: Any, **options: Any) -> None:
-        context = create_urllib3_context()
-        context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-        super().init_poolmanager(*arguments, ssl_context=context, **options)
+def _accept_ca_without_key_usage(session: requests.Session, url: str) -> None:
+    """The other connectors accept such a CA, but urllib3 rejects it on Python 3.13 and later."""
+    context = create_urllib3_context()
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
+    cast(HTTPAdapter, session.get_adapter(url)).poolmanager.connection_pool_kw["ssl_context"] = context
 
 
 class _Catalog(RestCatalog):
@@ -93,7 +91,7 @@ class _Catalog(RestCatalog):
     def _config_headers(self, session: requests.Session) -> None:
         super()._config_headers(session)
         session.trust_env = False  # REQUESTS_CA_BUNDLE would override tls.ca_file
-        session.mount("https://", _TlsAdapter())
+        _accept_ca_without_key_usage(session, "https://")
         session.send = functools.partial(self._send, session.send)  # type: ignore[method-assign]
 
     def _send(self, send: Callable[..., requests.Response], request: requests.PreparedRequest, **options: Any) -> requests.Response:
@@ -124,6 +122,7 @@ class _Catalog(RestCatalog):
             self.properties.setdefault("rest.signing-region", region)
         try:
             super()._init_sigv4(session)
+            _accept_ca_without_key_usage(session, self.uri)
             aws = session.get_adapter(self.uri)._boto_session  # type: ignore[attr-defined]  # the class is local to _init_sigv4
             if not self.properties.get("rest.signing-region") and not aws.region_name:
                 raise ConfigError("/properties", "SigV4 needs the catalog's region", hint='Set AWS_REGION, or add "rest.signing-region" to `properties`.')
