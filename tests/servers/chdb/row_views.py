@@ -166,6 +166,21 @@ class RowViewTests:
         stored = self.select(", ".join(f"_sluice_source{name}" for name in names), "data ORDER BY n")
         self.assertEqual(stored, [["a" if name == "_table" else None for name in names], ["b"] * len(names)])
 
+    def test_a_reload_keeps_a_virtual_name_from_an_earlier_server(self):
+        _, change = self.mirror_of("""CREATE TABLE t (id int PRIMARY KEY, _table text); INSERT INTO t VALUES (1, 'a');
+            CREATE TABLE log (_table text); ALTER TABLE log REPLICA IDENTITY FULL; INSERT INTO log VALUES ('b')""")
+        tables = f"FROM system.tables WHERE database = '{self.name}' AND name IN ('{VERSIONS}t', '{VERSIONS}log')"
+        old_ids = self.server.query(f"SELECT uuid {tables}").split()
+        for table in "t", "log":
+            self.server.query(f"ALTER TABLE {self.name}.{VERSIONS}{table} RENAME COLUMN _sluice_source_table TO _table "
+                              "SETTINGS allow_reserved_column_names = 1")
+        self.restart_daemon()
+        self.daemon.cli("connector", "snapshot", "capture", "public.log")
+        change("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD n int NOT NULL DEFAULT 0, ADD PRIMARY KEY (n, id); INSERT INTO t VALUES (1, 'c', 1)")
+        self.wait(lambda: not set(old_ids) & set(self.server.query(f"SELECT uuid {tables}").split()), "new tables")
+        self.assertEqual([self.select("_table", f"{VERSIONS}{table} FINAL ORDER BY 1") for table in ("t", "log")], [[["a"], ["c"]], [["b"]]])
+        self.assertEqual(self.conditions(), {})
+
     def test_inferred_times_nulls_and_fractions(self):
         self.connect(self.settings() | {"id_column": "_id"}, EDITION)
         self.deliver_rows({"at": "2026-03-01T10:00:00+01:00", "amount": None, "never": None, "day": "2026-03-01", "n": 1, "ratio": 1 / 3},

@@ -82,9 +82,12 @@ SourceRow Catalog::with_stored_names(const SourceRow& row) {
   for (const JsonValue field : row.fields) has_reserved = has_reserved || is_servers_column(field.key());
   if (!has_reserved) return row;
   const auto needs_substitute = [this](std::string_view name) {
-    if (!is_servers_column(name) || (is_computed_column(name) && !server_.dialect().reserves_virtual_names)) return false;
+    if (!is_servers_column(name)) return false;
     const bool asks_creator = settings_.create_tables && !failures_.contains(name_);
-    return asks_creator ? !creator_.has_column(name_, name) : !find(name_).columns.contains(name);
+    const auto has = [&](std::string_view column) {
+      return asks_creator ? creator_.has_column(name_, column) : find(name_).columns.contains(column);
+    };
+    return !has(name) && (!is_computed_column(name) || server_.dialect().reserves_virtual_names || has(substitute_name(name)));
   };
   return rows_.rename(row, StoredNames(needs_substitute));
 }

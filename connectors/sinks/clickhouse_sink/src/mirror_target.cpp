@@ -189,13 +189,17 @@ bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::T
 
 void MirrorTarget::create_staging(const mirror::Table& staging) {
   const MirrorTables::Definition live = tables_.get(staging.staging_for);
-  if (needs_new_definition(*live, as_stored(staging, names_in(live, staging)))) {
+  const StoredNames live_names = names_in(live, staging);
+  if (needs_new_definition(*live, as_stored(staging, live_names))) {
     if (!live->is_own) {
       throw TransientError("clickhouse.table",
                            fmt::format("table {} needs another sorting key or column type, and the sink has not created it", live->name),
                            {.hint = "Create it again, empty and with the source's definition, or drop it so that the sink creates it."});
     }
-    tables_.create(as_stored(staging, names_in(nullptr, staging)), live.get());
+    // A column from an earlier server keeps its name, or a query of it would silently read the virtual column.
+    const StoredNames new_names = names_in(nullptr, staging);
+    const StoredNames names([&](std::string_view name) { return (is_computed_column(name) ? live_names : new_names).of(name) != name; });
+    tables_.create(as_stored(staging, names), live.get());
   } else if (live->is_keyless() && live->is_own && settings_.create_tables) {
     // In place, each row would be there twice.
     tables_.change(fmt::format("CREATE TABLE IF NOT EXISTS {} AS {}", server_.qualify(staging.name), server_.qualify(live->name)));

@@ -81,6 +81,9 @@ constexpr std::array kTableErrors{
     774,  // TABLE_IS_PERMANENTLY_READ_ONLY
 };
 constexpr std::string_view kViewPhrase = "while pushing to view ";
+// It lets the sink rebuild a table that has such a name from an earlier server. A new column still gets a substitute, because a query of an
+// added _distance or _part_offset crashes the server.
+constexpr const char* kReservedNamesSetting = "allow_reserved_column_names";
 constexpr const char* kRawNumberSetting = "input_format_read_datetime_number_as_raw_value";
 
 // Returns 0 if the response reports no exception.
@@ -116,7 +119,8 @@ void allow_query_size(std::string& url, std::string_view statement) {
 // The settings that the sink wants, unless the server lacks them or the user sets them.
 std::map<std::string, std::string> preferred_settings(const Settings& settings, bool replicates) {
   const char* const skip_unknown = settings.ignore_unknown_fields ? "1" : "0";
-  std::map<std::string, std::string> chosen{{"async_insert", "0"},
+  std::map<std::string, std::string> chosen{{kReservedNamesSetting, "1"},
+                                            {"async_insert", "0"},
                                             {"date_time_input_format", "best_effort"},
                                             {"date_time_overflow_behavior", "throw"},
                                             {"input_format_skip_unknown_fields", skip_unknown},
@@ -165,8 +169,7 @@ void Server::negotiate() {
   if (raw != settings_.settings.end() && raw->second == "1" && known.contains(kRawNumberSetting))
     append_query_parameter(dialect_.url, kRawNumberSetting, known[kRawNumberSetting] = "1");
   dialect_.supports_tokens = known.contains(kTokenSetting);
-  // That setting is no cure: with it, a query of an added column _distance or _part_offset crashes the server.
-  dialect_.reserves_virtual_names = known.contains("allow_reserved_column_names");
+  dialect_.reserves_virtual_names = known.contains(kReservedNamesSetting);
   dialect_.reads_numbers_as_seconds = known.contains(kRawNumberSetting) && known.at(kRawNumberSetting) == "0";
   dialect_.replaces_nulls = known.contains(kNullSetting) && known.at(kNullSetting) == "1" && !settings_.settings.contains(kNullSetting);
   if (settings_.native_types) {
