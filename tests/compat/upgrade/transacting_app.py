@@ -36,9 +36,7 @@ def transact(servers, topic, hold):
     for number in itertools.count(1):
         # Writer.begin also requests metadata, and librdkafka does not move that request to another node if its node stops.
         writer.producer.begin_transaction()
-        for partition in 0, 1:
-            writer.producer.produce(topic, str(number), partition=partition)
-        assert writer.producer.flush(60) == 0
+        writer.send(topic, [str(number)], (0, 1))
         has_offset = repeat(lambda: writer.add_offset(group, topic, number))
         continues = hold()
         committed = has_offset and number % 3 and repeat(writer.commit)

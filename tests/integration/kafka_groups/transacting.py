@@ -17,6 +17,10 @@ class Writer:
         """Starts a transaction, and waits until each partition has stored the values."""
         self.producer.begin_transaction()
         self.producer.list_topics(topic, 60)
+        return self.send(topic, values, partitions, key)
+
+    def send(self, topic, values, partitions, key=None):
+        """Waits until each partition has stored the values in the open transaction."""
         for partition in partitions:
             for value in values:
                 self.producer.produce(topic, value, key, partition)
