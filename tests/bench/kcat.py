@@ -23,7 +23,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from tests.bench.job_runs import Running
-from tests.bench.jobs import read_sample, touch_memory, unordered_digest
+from tests.bench.jobs import read_sample, touch_memory, unordered_digest, write_lines
 from tests.bench.kafka_api import CONSUMERS, KAFKA_DEFAULTS
 from tests.bench.parse_jobs import json_line
 from tests.support.daemon import Daemon
@@ -68,9 +68,9 @@ class Server:
         return sum(int(line.split()[-1]) for line in kcat(self.address, "-Q", *(f"-t{topic}:{n}:-1" for n in range(partitions))).splitlines())
 
 
-def write_records(path: Path, sample: list[bytes], records: int, keyed: bool) -> None:
+def write_keyed_lines(path: Path, sample: list[bytes], records: int) -> None:
     with path.open("wb") as file:
-        file.writelines((b"%d\t" % n if keyed else b"") + sample[n % len(sample)] for n in range(records))
+        file.writelines(b"%d\t%b" % (n, sample[n % len(sample)]) for n in range(records))
 
 
 def run_round(server: Server, topic: str, directory: Path, options: argparse.Namespace) -> None:
@@ -115,8 +115,8 @@ def main() -> None:
         directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-kcat-")))
         generator = random.Random(1)  # noqa: S311
         sample = read_sample(options.logs) if options.logs else [f"{json_line(generator, n)[0]}\n".encode() for n in range(50_000)]
-        write_records(directory / "lines", sample, options.records, keyed=False)
-        write_records(directory / "keyed", sample, options.keyed, keyed=True)
+        write_lines(directory / "lines", sample, 0, options.records)
+        write_keyed_lines(directory / "keyed", sample, options.keyed)
         daemon = cleanup.enter_context(Daemon(options.build, settings=f"{LISTENER}default_partitions = {PARTITIONS}\n", runtime_dir=None)).start()
         assert daemon.process
         servers = [Server("Sluice", bootstrap(daemon), Running(daemon.process, 0))]
