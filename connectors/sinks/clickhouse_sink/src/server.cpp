@@ -81,8 +81,8 @@ constexpr std::array kTableErrors{
     774,  // TABLE_IS_PERMANENTLY_READ_ONLY
 };
 constexpr std::string_view kViewPhrase = "while pushing to view ";
-// It lets the sink rebuild a table that has such a name from an earlier server. A new column still gets a substitute, because a query of an
-// added _distance or _part_offset crashes the server.
+// This setting lets the sink rebuild a table from an earlier server that has a column such as _table. A new column still gets a substitute,
+// because a query of an added _distance or _part_offset crashes the server.
 constexpr const char* kReservedNamesSetting = "allow_reserved_column_names";
 constexpr const char* kRawNumberSetting = "input_format_read_datetime_number_as_raw_value";
 
