@@ -31,6 +31,11 @@ else()
   add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 
+# libstdc++ waits on private futexes since GCC 16, and before that only with this macro. A wake-up of the other kind is lost, so a plugin's
+# std::stop_callback would hang after the SDK has run it. The installed SDK gives the macro to plugins too.
+set(SLUICE_PRIVATE_FUTEXES _GLIBCXX_HAVE_LINUX_FUTEX_PRIVATE)
+add_compile_definitions(${SLUICE_PRIVATE_FUTEXES})
+
 # The other build types check fmt's format strings at compile time. The check does not change the generated code.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
   add_compile_definitions(FMT_CONSTEVAL=)

@@ -76,6 +76,7 @@ foreach(name abi pure http mirror testing)
   set_target_properties(sluice_sdk_${name} PROPERTIES EXPORT_NAME sdk_${name})
 endforeach()
 set_target_properties(sluice_sdk PROPERTIES EXPORT_NAME sdk)
+target_compile_definitions(sluice_sdk_pure INTERFACE $<INSTALL_INTERFACE:${SLUICE_PRIVATE_FUTEXES}>)
 if(SLUICE_SANITIZE)
   # Objects with and without a sanitizer do not go together.
   target_compile_options(sluice_sdk_abi INTERFACE $<INSTALL_INTERFACE:-fsanitize=${SLUICE_SANITIZE}>)
