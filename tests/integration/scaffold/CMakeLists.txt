@@ -19,5 +19,6 @@ target_link_libraries(field_reports_test PRIVATE sluice::sdk_testing GTest::gmoc
 gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 180 LABELS integration)
 
 sluice_python_test(Scaffold.TestsTheAuthorsCode editing_test.py)
+sluice_python_test(Scaffold.ACancelEndsTheCall cancel_test.py)
 sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)
 sluice_python_test(Scaffold.InstallsAsAProject install_test.py ${with_python_sdk})
