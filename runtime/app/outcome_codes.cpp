@@ -151,6 +151,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"plugin.process_ended", kRetry,
        "The plugin process crashed, exited or was killed, and is restarted. The message includes its last output."},
       {"plugin.process_hung", kRetry, "A plugin call exceeded `process.call_timeout`. The plugin process was killed and is restarted."},
+      {"plugin.rolled_back", kRetry, "The sink's open transaction was rolled back, so the daemon gives it those rows again."},
       {"plugin.threw", kGiveUp, "An exception escaped from the plugin. Report it to the plugin's author."},
       {"record.invalid_json", kInvalidInput,
        "The connector needs a JSON payload, and this payload is not valid JSON. The record is handled by `failure.record`."},

@@ -48,6 +48,9 @@ struct WriteReport {
   std::uint32_t declined_rows = UINT32_MAX;  // blocks only: how many rows from accepted_next on must come as records
 };
 
+// Whether the sink has lost all records that it had accepted and not reported as durable.
+[[nodiscard]] bool is_rollback(const std::optional<Outcome>& failure);
+
 // What a sink that completes later says of the records [first, first + count) of a batch, checked. No failure: they are safe for good.
 struct Completion {
   client::PartitionRef partition;

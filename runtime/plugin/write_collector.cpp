@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/abi/blocks.h>
 
 #include "core/base/assert.hpp"
 
@@ -22,7 +23,16 @@ bool same_text(sluice_text text, std::string_view expected) {
   return read_text(text) == expected;
 }
 
+void follow_rollback(const std::optional<Outcome>& failure, OwnedPartitions& owned) {
+  if (!is_rollback(failure)) return;
+  for (auto& [ref, partition] : owned) partition.forget_accepted();
+}
+
 }  // namespace
+
+bool is_rollback(const std::optional<Outcome>& failure) {
+  return failure && failure->code == SLUICE_ROLLED_BACK;
+}
 
 OwnedPartition::OwnedPartition(const Assignment& assignment, U128 cluster_id)
     : assignment_(assignment), accepted_next_(assignment.committed_next), durable_next_(assignment.committed_next) {
@@ -95,7 +105,7 @@ std::vector<DurableAdvance> DurableReports::apply() {
 
 WriteCollector::WriteCollector(OwnedPartitions& owned, OwnedPartition& partition, const sluice_batch& batch,
                                const std::vector<std::string>& secrets, std::span<const sluice_row_range> ranges)
-    : partition_(partition), batch_(batch), ranges_(ranges), secrets_(secrets), durable_(owned) {
+    : owned_(owned), partition_(partition), batch_(batch), ranges_(ranges), secrets_(secrets), durable_(owned) {
   result_.struct_size = sizeof result_;
   result_.accepted_next = offset_at(0).value();
   result_.durable_next = partition.durable_next().value();
@@ -177,6 +187,7 @@ WriteReport WriteCollector::finish(std::optional<Outcome> failure) {
   report.accepted_next = Offset(result_.accepted_next);
   report.durable_next = partition_.durable_next();
   report.others = durable_.apply();
+  follow_rollback(failure, owned_);
   report.failures = std::move(failures_);
   report.failure = std::move(failure);
   return report;
@@ -213,6 +224,7 @@ FlushReport FlushCollector::finish(std::optional<Outcome> failure) {
   FlushReport report{.durable = {}, .failure = std::move(failure)};
   if (report.failure) {
     report.durable = durable_.apply();
+    follow_rollback(report.failure, owned_);
     return report;
   }
   // Success means that all that was accepted is durable, whether the sink listed it or not.

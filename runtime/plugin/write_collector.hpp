@@ -28,6 +28,7 @@ class OwnedPartition {
   // After assign: everything below is at the back end already.
   void start_at(Offset resume_next) { accepted_next_ = durable_next_ = resume_next; }
   void accept(Offset accepted_next) { accepted_next_ = std::max(accepted_next_, accepted_next); }
+  void forget_accepted() { accepted_next_ = durable_next_; }
   // The caller has checked that it does not go back, nor beyond what was accepted.
   void advance_durable(Offset durable_next);
   [[nodiscard]] bool is_same(const sluice_assignment& other) const;
@@ -81,6 +82,7 @@ class WriteCollector {
   [[nodiscard]] Offset offset_at(std::uint32_t index) const;
   [[nodiscard]] std::optional<std::string> offsets_wrong() const;
 
+  OwnedPartitions& owned_;
   OwnedPartition& partition_;
   const sluice_batch& batch_;
   std::span<const sluice_row_range> ranges_;

@@ -12,6 +12,9 @@
 namespace sluice::sql {
 namespace {
 
+// The daemon flushes sooner, unless it has a long `flush_interval`. The transaction must not keep its locks for that long.
+constexpr Duration kUnflushedBlocksTime{2'000};
+
 // Rows from an earlier configuration would fall behind, and a later one would take that for lost commits.
 void delete_unused_offsets(Session& session, std::string_view table, std::string_view connector, const Assignment& part) {
   try {
@@ -57,6 +60,7 @@ void SqlSink::open() {
 void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   const std::scoped_lock lock(mutex_);
   if (settings_.load.direct) return begin_direct(parts);
+  commit_blocks();
   auto session = take_session(dialect_.ping);
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
   if (settings_.store_offsets == OffsetStorage::kNever && !parts.empty())
@@ -147,6 +151,7 @@ std::string SqlSink::forget_offsets(const ActionRequest& request) {
 
 std::unique_ptr<Session> SqlSink::stop() {
   retrier_ = {};
+  discard_blocks();
   return std::move(session_);
 }
 
@@ -161,6 +166,9 @@ void SqlSink::follow_acknowledgements() {
 bool SqlSink::maintain() {
   mirror::Engine& engine = mirror_.engine();
   engine.refresh_status();
+  const bool needs_session = mirror_.has_acknowledgements() || !engine.held_keys().empty() || engine.has_targets_to_check();
+  if (needs_session || has_blocks_older_than(kUnflushedBlocksTime)) commit_blocks();
+  if (!needs_session) return false;
   follow_acknowledgements();
   bool more = false;
   for (const std::string& key : engine.held_keys()) {
@@ -180,11 +188,24 @@ bool SqlSink::maintain() {
 }
 
 void SqlSink::revoke(std::span<const Assignment> parts) {
-  for (const Assignment& part : parts) offsets_.erase(PartitionId(part.stream(), part.topic(), part.partition()));
+  const std::scoped_lock lock(mutex_);
+  for (const Assignment& part : parts) {
+    const PartitionId id(part.stream(), part.topic(), part.partition());
+    if (open_blocks_ && open_blocks_->partition == id) {
+      open_blocks_->accepted_next = 0;
+      discard_blocks();
+    }
+    offsets_.erase(id);
+    unreported_durable_.erase(id);
+    discarded_end_.erase(id);
+  }
 }
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
   const std::scoped_lock lock(mutex_);
+  commit_blocks();
+  throw_if_rolled_back();
+  if (const auto next = take_durable(batch)) result.durable_until(*next);
   follow_acknowledgements();
   if (mirror_.has_missed_start(batch)) {
     auto session = take_session(dialect_.ping);
@@ -192,25 +213,6 @@ void SqlSink::write(const Batch& batch, WriteResult& result) {
     session_ = std::move(session);
   }
   write_records(batch, result);
-}
-
-bool SqlSink::settings_allow_blocks() const {
-  if (settings_.load.direct) return false;
-  if (settings_.mode == Mode::kCdc) return true;
-  return settings_.mode == Mode::kInsert && settings_.payload_column.empty() && !settings_.follow_description && !tables_.uses_content();
-}
-
-void SqlSink::write_blocks(const BlockBatch& batch, BlockResult& result) {
-  const std::scoped_lock lock(mutex_);
-  if (settings_.mode != Mode::kCdc) return write_plain_blocks(batch, result);
-  const Batch& firsts = batch.first_records();
-  if (firsts[0].is_redriven() || !mirror_.takes_block(batch[0])) return;
-  follow_acknowledgements();
-  if (mirror_.has_missed_start(firsts)) return;
-  auto session = take_session("BEGIN");
-  const std::uint64_t next = mirror_.write_blocks(*session, offsets_of(firsts), batch);
-  session_ = std::move(session);
-  if (next > batch[0].offset) result.deliver_until(next);
 }
 
 }  // namespace sluice::sql

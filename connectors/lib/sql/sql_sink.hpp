@@ -29,6 +29,7 @@ class SqlSink : public Sink, private TransactionLoop {
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
+  void flush(FlushResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override { stop(); }
   // The action `load_commit`.
@@ -59,6 +60,15 @@ class SqlSink : public Sink, private TransactionLoop {
  private:
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
 
+  // A transaction that takes one partition's blocks over several calls.
+  struct OpenBlocks {
+    PartitionId partition;
+    std::uint64_t began_ns = 0;
+    std::uint64_t accepted_next = 0;  // 0 until a call has accepted rows
+    std::uint64_t offered_next = 0;
+    Progress progress = {};  // outside `cdc` mode
+  };
+
   template <typename Settings>
   [[nodiscard]] static Settings aimed(Settings settings, const Context& context) {
     settings.aim_at_load(context.connector_key());
@@ -76,6 +86,26 @@ class SqlSink : public Sink, private TransactionLoop {
   [[nodiscard]] bool maintain();
   void follow_acknowledgements();
   [[nodiscard]] OffsetRow& offsets_of(const Batch& batch);
+
+  [[nodiscard]] static PartitionId partition_of(const Batch& batch) {
+    return {std::string(batch.stream()), std::string(batch.topic()), batch.partition()};
+  }
+
+  // These are in sql_sink_blocks.cpp.
+  void write_blocks_alone(const BlockBatch& batch, BlockResult& result);
+  [[nodiscard]] bool may_open_blocks(const BlockBatch& batch);
+  // Opens the transaction if necessary. Returns false if the rows have left no effect.
+  [[nodiscard]] bool append_blocks(const BlockBatch& batch, BlockResult& result);
+  // Does nothing without an open transaction. Returns false if it had to discard the transaction.
+  bool commit_blocks();
+  // Discards the transaction if `step` throws. Returns false after an OutcomeError, and throws any other.
+  bool try_blocks(const std::function<void()>& step);
+  void discard_blocks();
+  [[nodiscard]] bool has_blocks_older_than(Duration age) const;
+  // Tells the host if a discarded transaction had accepted rows.
+  void throw_if_rolled_back();
+  // The end of the partition's accepted rows, if they are committed and the host has not been told.
+  [[nodiscard]] std::optional<std::uint64_t> take_durable(const Batch& batch);
 
   std::optional<Outcome> write_range(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) final;
   Progress begin_transaction(const Batch& batch) final;
@@ -99,10 +129,14 @@ class SqlSink : public Sink, private TransactionLoop {
   std::map<PartitionId, OffsetRow> offsets_;
   std::optional<OffsetNotes> offset_notes_;  // of the current transaction
   TableTemplate tables_{settings_};
+  std::optional<OpenBlocks> open_blocks_;
+  std::map<PartitionId, std::uint64_t> unreported_durable_;
+  std::map<PartitionId, std::uint64_t> discarded_end_;  // below it, each batch has its own transaction
+  bool has_rolled_back_ = false;
   bool direct_ = false;  // a direct load has begun
   std::string direct_token_;
   std::uint64_t direct_rows_ = 0;
-  std::mutex mutex_;  // guards session_ and mirror_
+  std::mutex mutex_;  // guards session_, mirror_ and the state of open blocks
   std::jthread retrier_;
 };
 

@@ -6,7 +6,7 @@
 namespace sluice::sql {
 
 OffsetRow& SqlSink::offsets_of(const Batch& batch) {
-  return offsets_.at(PartitionId(batch.stream(), batch.topic(), batch.partition()));
+  return offsets_.at(partition_of(batch));
 }
 
 std::optional<Outcome> SqlSink::write_range(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) {

@@ -7,13 +7,10 @@
 #include "connectors/lib/sql/session.hpp"
 
 namespace sluice::sql {
-namespace {
 
-bool has_plain_rows(const BlockRows& rows) {
+bool TransactionLoop::has_plain_rows(const BlockRows& rows) {
   return rows.block.shape().is_plain_row() && rows.block.shape().has_constant_headers();
 }
-
-}  // namespace
 
 void TransactionLoop::refuse_lost_transaction(const std::string& cause) {
   refuse_load("the load's transaction has ended: " + cause, "Fix the cause, then run the command again.");
@@ -45,18 +42,24 @@ std::optional<Outcome> TransactionLoop::write_range(const Batch& batch, std::uin
   });
 }
 
+std::uint64_t TransactionLoop::apply_plain_blocks(const BlockBatch& batch, mirror::Progress& progress) {
+  std::uint64_t& next = progress.next_offset;
+  // The stored offset is ahead of the batch if the response to a commit was lost.
+  const std::uint64_t first = next = std::max(next, batch[0].offset);
+  // The rows of a block would bypass the partition's note.
+  for (std::uint32_t i = 0; i < batch.size() && batch[i].offset == next && has_plain_rows(batch[i]) && !order_.has_note(); ++i)
+    next += apply_block(batch, i);
+  return next - first;
+}
+
 void TransactionLoop::write_plain_blocks(const BlockBatch& batch, BlockResult& result) {
   const Batch& firsts = batch.first_records();
   if (firsts[0].is_redriven() || !has_plain_rows(batch[0])) return;
   std::uint64_t next = 0;
   const std::optional<Outcome> fault = transact(firsts, {.has_blocks = true}, [&](mirror::Progress& progress) {
-    // The stored offset is ahead of the batch if the response to a commit was lost.
-    const std::uint64_t first = next = std::max(progress.next_offset, batch[0].offset);
-    // The rows of a block would bypass the partition's note.
-    for (std::uint32_t i = 0; i < batch.size() && batch[i].offset == next && has_plain_rows(batch[i]) && !order_.has_note(); ++i)
-      next += apply_block(batch, i);
-    progress.next_offset = next;
-    return next - first;
+    const std::uint64_t rows = apply_plain_blocks(batch, progress);
+    next = progress.next_offset;
+    return rows;
   });
   if (!fault && next > batch[0].offset) result.deliver_until(std::min(next, batch.next_offset()));
 }

@@ -215,7 +215,7 @@ std::optional<Instant> Lane::next_at(Instant now) const {
 }
 
 bool Lane::must_flush() const {
-  return late_accepts_ || progress_.count(Fate::kAccepted) >= options_.batching.unacked_records_max ||
+  return late_accepts_ || unacked_records() >= options_.batching.unacked_records_max ||
          ((isolated_ || unacked_bytes_ >= options_.batching.unacked_bytes_max) && unflushed());
 }
 
@@ -223,13 +223,24 @@ void Lane::durable(Offset durable_next) {
   durable_reported_ = std::max(durable_reported_, durable_next);
   if (late_accepts_) return;
   progress_.make_durable(durable_reported_);
+  uncounted_rows_ = std::min(uncounted_rows_, progress_.count(Fate::kAccepted));
   if (!unflushed()) unacked_bytes_ = 0;
 }
 
 void Lane::flushed() {
   late_accepts_ = false;
   progress_.make_durable(progress_.read_next());
-  unacked_bytes_ = 0;
+  unacked_bytes_ = uncounted_rows_ = 0;
+}
+
+bool Lane::rewind() {
+  if (!options_.own_positions || !doomed_.empty() || !progress_.rewind()) return false;
+  fresh_.clear();
+  waiting_.clear();
+  fresh_records_ = fresh_bytes_ = waiting_bytes_ = unacked_bytes_ = uncounted_rows_ = declined_rows_min_ = 0;
+  declined_end_ = Offset();
+  late_accepts_ = false;
+  return true;
 }
 
 void Lane::buried(std::size_t count) {

@@ -33,7 +33,8 @@ struct LaneOptions {
   bool commit_before_next = true;
   bool takes_blocks = false;
   bool takes_mixed_blocks = false;
-  bool skips_blank_lines = false;  // they count as filtered
+  bool counts_accepted_rows = true;  // the rows of blocks count towards batching.unacked_records_max
+  bool skips_blank_lines = false;    // they count as filtered
 
   [[nodiscard]] bool takes(const client::LogBlock& block) const;
 };
@@ -121,6 +122,9 @@ class Lane {
   void flushed();
   [[nodiscard]] bool unflushed() const { return progress_.count(Fate::kAccepted) > 0; }
   [[nodiscard]] bool must_flush() const;
+  // The sink has lost what it had accepted. Drops that and everything after it, and moves read_next() back. Requires unflushed().
+  // Returns false if a later record has been rejected.
+  [[nodiscard]] bool rewind();
 
   // --- writing to a sink that completes later: submitted() takes the place of wrote(), unless the sink refused the batch, and more may be
   // taken while `unacked_*` of the batching allow it.
@@ -197,6 +201,7 @@ class Lane {
   void settle_filtered(Offset offset);
 
   [[nodiscard]] Result<void> add_blocks(const client::ReadResult& result, Instant now);
+  [[nodiscard]] std::uint64_t unacked_records() const { return progress_.count(Fate::kAccepted) - uncounted_rows_; }
   [[nodiscard]] bool can_offer_block() const;
   [[nodiscard]] bool take_blocks(Instant now, std::uint64_t rows_max, LaneBatch& batch);
   [[nodiscard]] LaneVerdict wrote_blocks(const LaneBatch& batch, const plugin::WriteReport& report, OutcomeWindow& window);
@@ -236,6 +241,7 @@ class Lane {
   std::optional<FailedRange> isolated_;
   std::uint64_t declined_rows_min_ = 0;
   std::uint64_t unacked_bytes_ = 0;
+  std::uint64_t uncounted_rows_ = 0;         // accepted; see LaneOptions::counts_accepted_rows
   std::map<std::uint64_t, Flight> flights_;  // by token
   std::uint64_t flying_records_ = 0;         // not completed
   std::uint64_t flying_bytes_ = 0;           // of whole batches: their memory is held until the last record is done

@@ -52,7 +52,7 @@ bool Lane::take_blocks(Instant now, std::uint64_t rows_max, LaneBatch& batch) {
   const config::BatchingConfig& limits = options_.batching;
   // A sink that can repeat a batch after a crash keeps the default limit too.
   const bool may_grow = limits.records_is_default && !options_.commit_before_next;
-  rows_max = std::min(rows_max, may_grow ? limits.unacked_records_max - progress_.count(Fate::kAccepted) : limits.records_max);
+  rows_max = std::min(rows_max, may_grow ? limits.unacked_records_max - unacked_records() : limits.records_max);
   for (const Fresh& fresh : fresh_) {
     if (!fresh.block || rows_max == 0 || is_mixed_block(*fresh.block) != is_mixed_block(*fresh_.front().block)) break;
     client::LogBlock block = *fresh.block;
@@ -109,6 +109,7 @@ LaneVerdict Lane::wrote_blocks(const LaneBatch& batch, const plugin::WriteReport
   verdict.taken = report.accepted_next - first;
   fresh_records_ -= verdict.taken;
   if (verdict.taken > 0) progress_.settle(first, report.accepted_next, Fate::kAccepted);
+  if (!options_.counts_accepted_rows) uncounted_rows_ += verdict.taken;
   window.delivered(verdict.taken);
   durable(report.durable_next);
 

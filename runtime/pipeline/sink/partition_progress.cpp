@@ -123,6 +123,17 @@ std::uint64_t PartitionProgress::make_durable(Offset below) {
   return made;
 }
 
+bool PartitionProgress::rewind() {
+  const auto first = std::ranges::find(runs_, Fate::kAccepted, &Run::fate);
+  if (first == runs_.end()) return true;
+  if (std::any_of(first, runs_.end(), [](const Run& run) { return run.fate == Fate::kSkipped || run.fate == Fate::kDeadLettered; }))
+    return false;
+  read_next_ = first->from;
+  for (auto run = first; run != runs_.end(); ++run) counter(run->fate) -= run->to - run->from;
+  runs_.erase(first, runs_.end());
+  return true;
+}
+
 std::optional<PartitionProgress::Commit> PartitionProgress::committable() const {
   if (runs_.empty() || !is_final(runs_.front().fate)) return std::nullopt;
   Commit commit{committed_next_, accounting_};

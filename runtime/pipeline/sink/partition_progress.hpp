@@ -35,6 +35,9 @@ class PartitionProgress {
   void settle(Offset from, Offset to, Fate fate);
   // The sink says that whatever it took below `below` is safe: accepted becomes delivered. Returns how many.
   std::uint64_t make_durable(Offset below);
+  // Forgets the first accepted offset and all later ones, so that they can be read again. Returns false, and changes nothing, if one of
+  // the later ones was skipped or dead-lettered.
+  [[nodiscard]] bool rewind();
 
   // The contiguous final prefix beyond committed_next, or nothing.
   [[nodiscard]] std::optional<Commit> committable() const;

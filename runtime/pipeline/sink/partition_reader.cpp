@@ -63,8 +63,17 @@ void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max, std::chro
       .whole_entries = session_.transformer() == nullptr && !redrive_end_,
       .row_blocks = !redrive_end_};
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
-  const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
+  const auto handle = [this, rewinds = rewinds_](Result<client::UndecodedRead> found) {
+    if (rewinds == rewinds_) on_read(std::move(found));
+  };
   session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));
+}
+
+void PartitionReader::rewind() {
+  ++rewinds_;
+  reading_ = false;
+  blocks_.clear();
+  while (!arrivals_.empty() && arrivals_.back().first >= lane_.read_next()) arrivals_.pop_back();
 }
 
 void PartitionReader::on_read(Result<client::UndecodedRead> found) {

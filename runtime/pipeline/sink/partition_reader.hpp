@@ -39,6 +39,8 @@ class PartitionReader {
   [[nodiscard]] bool reads_mixed_blocks() const { return reads_mixed_blocks_; }
   // Discards the read in flight.
   void stop() { stopped_ = true; }
+  // Follows Lane::rewind. The next read does not wait for the one in flight.
+  void rewind();
   // Drops what is remembered about records that are now committed.
   void release_committed();
 
@@ -80,6 +82,7 @@ class PartitionReader {
   std::deque<client::LogBlock> blocks_;                  // read but not transformed yet; they start at the lane's read position
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads
+  std::uint64_t rewinds_ = 0;
   bool reads_mixed_blocks_ = false;
   bool reads_blocks_ = false;  // the last read returned blocks, and the sink takes them
   bool reading_ = false;

@@ -175,6 +175,8 @@ LaneOptions SinkWorker::lane_options(std::string_view topic) const {
   const auto events = transform::EventRule::for_sink(config().event_json);
   options.skips_blank_lines = events && events->of_topic(topic).skips_blank_lines();
   options.own_positions = descriptor_.own_positions;
+  // Such a sink passes rows on as they come, and a crash repeats none, so only their size and age call for a flush.
+  options.counts_accepted_rows = !(descriptor_.bulk && descriptor_.own_positions && config().batching.unacked_records_is_default);
   options.commit_before_next = !descriptor_.own_positions && !descriptor_.replay_idempotent && !instance_->completes_later();
   return options;
 }

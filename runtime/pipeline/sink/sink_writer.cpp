@@ -113,8 +113,20 @@ void SinkWriter::after_write(SinkPartition& partition, const plugin::WriteReport
     if (SinkPartition* const other = find(advance.partition)) other->lane.durable(advance.durable_next);
   }
   if (partition.lane.unflushed()) flush_timer_.accepted(now);
+  if (plugin::is_rollback(report.failure)) return rewind();
   // A declined block does not show that the back end works.
   if (batch_.blocks.empty() || verdict.taken > 0 || report.failure) apply_result(partition, verdict, now);
+}
+
+void SinkWriter::rewind() {
+  flush_timer_.flushed(session_.now());
+  for (const auto& partition : partitions_) {
+    if (!partition->lane.unflushed()) continue;
+    if (partition->reader.is_redrive() || !partition->lane.rewind()) {
+      return session_.fail(plugin::contract_violation("the sink rolled back records that cannot be offered again"), /*restartable=*/false);
+    }
+    partition->reader.rewind();
+  }
 }
 
 void SinkWriter::submit(SinkPartition& partition) {
@@ -309,11 +321,13 @@ std::optional<plugin::Outcome> SinkWriter::flush_instance() {
       if (advance.partition == partition->assignment.ref) partition->lane.durable(advance.durable_next);
     }
   }
+  if (plugin::is_rollback(report.failure)) rewind();
   return std::move(report.failure);
 }
 
 void SinkWriter::flush(Instant now) {
   if (const auto failure = flush_instance()) {
+    if (plugin::is_rollback(failure)) return flush_retry_.succeeded();
     flush_timer_.flush_failed(now);
     if (stops_connector(*failure)) return session_.fail(*failure, /*restartable=*/false);
     return connector_failed(flush_retry_, *failure, now);

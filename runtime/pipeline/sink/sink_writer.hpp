@@ -54,6 +54,8 @@ class SinkWriter {
   [[nodiscard]] bool write_next(Instant now);
   void write(SinkPartition& partition);
   void after_write(SinkPartition& partition, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now);
+  // The sink has lost the records that it had accepted, so they are read again.
+  void rewind();
   void submit(SinkPartition& partition);
   // Revokes and assigns a partition whose order was broken by a failure.
   void reassign(SinkPartition& partition);

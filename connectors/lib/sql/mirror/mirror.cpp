@@ -206,15 +206,37 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
   return fault;
 }
 
-std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
-  SqlStore store(use(sql), /*has_begun=*/true, &offsets);
+const std::string& Mirror::prepare_blocks(Session& sql, SqlStore& store, const BlockBatch& batch) {
   order_notes_.forget(ordered_partition(batch.first_records().abi()));
   const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
   begin_write(queue);
   store.expect(queue, [&] { return BatchTables(batch).resolve(*sql.mirror(), settings_.apply_truncates, engine_.held_keys()); });
+  return queue;
+}
+
+std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
+  SqlStore store(use(sql), /*has_begun=*/true, &offsets);
+  const std::string& queue = prepare_blocks(sql, store, batch);
   const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
   end_write(store, queue);
   return next;
+}
+
+void Mirror::begin_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
+  SqlStore& store = open_store_.emplace(use(sql), /*has_begun=*/true, &offsets);
+  open_store_queue_ = prepare_blocks(sql, store, batch);
+  engine_.begin_blocks({.target = *sql.mirror(), .store = store}, batch, open_store_queue_);
+}
+
+void Mirror::commit_blocks() {
+  engine_.commit_blocks();
+  end_write(open_store_.value(), open_store_queue_);
+  open_store_.reset();
+}
+
+void Mirror::discard_blocks() {
+  engine_.discard_blocks();
+  open_store_.reset();
 }
 
 bool Mirror::retry(Session& sql, const std::string& key) {

@@ -36,6 +36,11 @@ class Mirror {
   [[nodiscard]] bool retry(Session& sql, const std::string& key);
   void check_targets(Session& sql);
 
+  // These three are like those of the engine, and so is the use of Engine::append_blocks between them.
+  void begin_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch);
+  void commit_blocks();
+  void discard_blocks();
+
   [[nodiscard]] bool takes_block(const BlockRows& rows) const { return is_stored_ && mirror::Engine::takes_block(rows); }
   [[nodiscard]] mirror::Engine& engine() { return engine_; }
 
@@ -76,6 +81,8 @@ class Mirror {
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
   void share_publications(SqlStore& store);
+  // Returns the partition's open queue.
+  const std::string& prepare_blocks(Session& sql, SqlStore& store, const BlockBatch& batch);
   void begin_write(const std::string& queue);
   void end_write(SqlStore& store, const std::string& queue);
   [[nodiscard]] std::string choose_queue(const Assignment& part, const OffsetHistory& history);
@@ -85,6 +92,8 @@ class Mirror {
   const Context& context_;
   RetryOrder& order_;
   Tracking tracking_{dialect_, context_, settings_.apply_truncates};
+  std::optional<SqlStore> open_store_;  // from begin_blocks on
+  std::string open_store_queue_;
   mirror::Engine engine_;
   mirror::UntrackedEvents untracked_;
   rows::Describer describer_;

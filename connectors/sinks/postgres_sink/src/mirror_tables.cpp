@@ -505,7 +505,9 @@ bool MirrorTables::write_block(const TargetName& target, RowChange& first, const
   const std::string staging = prepare_staged_write(target, options);
   writer_.send_sets();
   ParallelCopy& parallel = writer_.parallel();
-  if (options.may_repeat && parallel.is_large(qualified(target), rows.block.bytes().size()) && !has_ddl_) parallel.allow(qualified(target));
+  // Only a new COPY can be spread.
+  if (options.may_repeat && parallel.count(qualified(target), rows.block.bytes().size())) writer_.pause();
+  if (options.may_repeat && parallel.is_large(qualified(target)) && !has_ddl_) parallel.allow(qualified(target));
   const bool is_whole =
       BlockWriter(writer_, config_, describer_.describe(first), {.change = {.optimistic = options.optimistic, .staging = staging}})
           .write(first, rows);

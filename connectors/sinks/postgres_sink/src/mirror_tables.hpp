@@ -29,6 +29,7 @@ class MirrorTables final : public sql::MirrorTarget {
   // Prepares the session for `cdc` mode, after running the statements in `settings`.
   void set_up(const std::string& settings);
   void start_transaction();
+  [[nodiscard]] bool has_ddl() const { return has_ddl_; }
   void note_untracked_write() { empty_.reset(); }
   // Runs after each transaction, and therefore also in an idle mirror, which checks its tables regularly.
   void tidy();

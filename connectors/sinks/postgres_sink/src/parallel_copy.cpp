@@ -50,8 +50,15 @@ bool is_refused(const Context& context, Step step) {
 
 }  // namespace
 
-bool ParallelCopy::is_large(const std::string& table, std::size_t block_bytes) {
-  return config_.jobs > 1 && (bytes_[table] += block_bytes) > kParallelTableBytesMin;
+bool ParallelCopy::is_large(const std::string& table) const {
+  const auto counted = bytes_.find(table);
+  return counted != bytes_.end() && counted->second > kParallelTableBytesMin;
+}
+
+bool ParallelCopy::count(const std::string& table, std::size_t block_bytes) {
+  if (config_.jobs <= 1 || is_large(table)) return false;
+  bytes_[table] += block_bytes;
+  return is_large(table);
 }
 
 void ParallelCopy::expect(std::size_t columns) {

@@ -26,8 +26,10 @@ class ParallelCopy {
   // Allows a COPY that begins now to be spread, until `forbid`. The table's key is deferred, and the transaction has not altered it.
   void allow(std::string table) { table_ = std::move(table); }
   void forbid() { table_.clear(); }
-  // Counts a block of the table. A small table is not worth more connections.
-  [[nodiscard]] bool is_large(const std::string& table, std::size_t block_bytes);
+  // A small table is not worth more connections.
+  [[nodiscard]] bool is_large(const std::string& table) const;
+  // Counts a block of the table. Returns whether it has made the table large.
+  [[nodiscard]] bool count(const std::string& table, std::size_t block_bytes);
 
   // Queues what `begin` needs to know, for a COPY of that many columns. The transaction must have locked the table.
   void expect(std::size_t columns);

@@ -124,6 +124,7 @@ void SinkSession::start_transaction() {
   engine_.start_transaction(*this);
   preparer_.start_transaction();
   checked_.clear();
+  has_adapted_ = false;
 }
 
 // The table must have been created, because only then does a publication of all tables include it.
@@ -175,6 +176,7 @@ void SinkSession::reload(const RowChange& change) {
 
 void SinkSession::adapt(const RowChange& change, const rows::Description& row) {
   writer_.finish();
+  has_adapted_ = true;
   if (writer_.table(change.schema, change.table).adapt(change, row, /*may_widen=*/true)) writer_.forget();
 }
 

@@ -81,8 +81,9 @@ TableLoad::TableLoad(Connection& sql, const SinkConfig& config, std::string_view
       schema_(config.schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : config.schema) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema") sql::refuse_load(fmt::format("the schema {} is reserved", schema_));
   // A statement that waits for a strong lock blocks the table's other users. One statement publishes all rows.
-  sql_.query("SET lock_timeout = '10s'; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0");
-  sql_.query("SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
+  sql_.query(
+      "SET lock_timeout = '10s'; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
+      "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
 }
 
 bool TableLoad::holds(const std::string& table, std::string_view condition) {

@@ -37,6 +37,11 @@ typedef struct sluice_row_range {
 // A result of a sink's takes_blocks: it also takes mixed blocks. The blocks of one call are all mixed or all ordinary.
 #define SLUICE_TAKES_MIXED_BLOCKS 2
 
+// The code of a failed write, write_blocks or flush: the sink has lost every accepted row that it has not reported as durable. The host
+// offers those rows again at once, and shows no error. Its class must be fatal, so that an older host stops. Only a sink with positions of
+// its own may use it, and only if it makes a partition's accepted rows durable before it fails a later record.
+#define SLUICE_ROLLED_BACK "plugin.rolled_back"
+
 // What a synchronous sink's get_extension returns. Instance lifetime.
 typedef struct sluice_sink_blocks {
   uint32_t struct_size;

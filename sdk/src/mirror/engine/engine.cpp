@@ -23,6 +23,31 @@ void apply_queued(MirrorTransaction& transaction, const std::string& topic, cons
   });
 }
 
+// Whether no stored or queued record comes between the Store's position and the batch.
+bool is_next_batch(Store& store, const Progress& progress, const BlockBatch& batch, const std::string& queue) {
+  return progress.next_offset <= batch[0].offset && store.read_queue(queue, 0).empty();
+}
+
+// Applies the leading snapshot rows, and returns the offset after them.
+std::uint64_t apply_blocks(MirrorTransaction& transaction, const BlockBatch& batch, const std::string& topic, Progress& progress) {
+  std::uint64_t end = batch[0].offset;
+  for (std::uint32_t i = 0; i < batch.size() && batch[i].offset == end && Engine::takes_block(batch[i]); ++i)
+    end += transaction.apply_block(batch.first_records()[i], batch[i], topic, progress.applied);
+  progress.next_offset = std::max(progress.next_offset, end);
+  return end;
+}
+
+// The transaction of Engine::begin_blocks.
+struct OpenBlocks {
+  Engine::Backend backend;
+  std::string topic;
+  std::string queue;
+  Remedies remedies = {};
+  std::optional<MirrorTransaction> transaction = {};
+  Progress progress = {};
+  bool takes_rows = false;
+};
+
 }  // namespace
 
 class Engine::Impl {
@@ -35,6 +60,8 @@ class Engine::Impl {
   }
   // Shows what a commit whose response was lost has done. Call after a commit that has waited for that one's locks.
   void show_lost_commit(Store& store, const std::string& topic, const TrackedTables& just_shown);
+  [[nodiscard]] MirrorTransaction::Parts begin(Backend backend);
+  void note_commit(Backend backend, const std::string& topic, const std::string& queue, const MirrorTransaction::Result& result);
   // Runs `work`, which commits, until it succeeds or no table is to blame. `queue` belongs to the partition or held table that it locks.
   [[nodiscard]] std::optional<Outcome> attempt(Backend backend, const std::string& topic, const std::string& queue, Remedies& remedies,
                                                const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);
@@ -57,7 +84,24 @@ class Engine::Impl {
   std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
   std::set<std::string> failed_queues;                 // whose last transaction has failed, and may have committed
   std::function<void(const TrackedTable&)> observer;
+  std::optional<OpenBlocks> open_blocks;
 };
+
+MirrorTransaction::Parts Engine::Impl::begin(Backend backend) {
+  backend.store.begin();
+  backend.target.start_attempt();
+  return {.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .losses = losses, .job = job};
+}
+
+void Engine::Impl::note_commit(Backend backend, const std::string& topic, const std::string& queue,
+                               const MirrorTransaction::Result& result) {
+  backend.target.committed();
+  for (const auto& [key, table] : result.tables) {
+    if (observer) observer(table);
+  }
+  if (failed_queues.contains(queue)) show_lost_commit(backend.store, topic, result.tables);
+  failed_queues.erase(queue);
+}
 
 void Engine::Impl::show_lost_commit(Store& store, const std::string& topic, const TrackedTables& just_shown) {
   const TrackedTables stored = TableStore(store).list();
@@ -73,10 +117,7 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
                                              const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work) {
   MirrorTransaction::Result result;
   while (true) {
-    backend.store.begin();
-    backend.target.start_attempt();
-    MirrorTransaction transaction(
-        {.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .losses = losses, .job = job}, remedies);
+    MirrorTransaction transaction(begin(backend), remedies);
     try {
       result = work(transaction);
       for (const auto& [key, table] : result.tables) show(key, table, result.activity[key]);
@@ -98,12 +139,7 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
       if (!again) return backend.target.rejection(error);
     }
   }
-  backend.target.committed();
-  for (const auto& [key, table] : result.tables) {
-    if (observer) observer(table);
-  }
-  if (failed_queues.contains(queue)) show_lost_commit(backend.store, topic, result.tables);
-  failed_queues.erase(queue);
+  note_commit(backend, topic, queue, result);
   return std::nullopt;
 }
 
@@ -243,17 +279,41 @@ std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, con
   std::uint64_t next = batch[0].offset;
   static_cast<void>(impl_->attempt(backend, topic, queue, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = backend.store.lock_progress(firsts);
-    const bool can_start = progress.next_offset <= next && backend.store.read_queue(queue, 0).empty();
-    std::uint64_t end = next;
-    for (std::uint32_t i = 0; can_start && i < batch.size() && batch[i].offset == end && takes_block(batch[i]); ++i)
-      end += transaction.apply_block(firsts[i], batch[i], topic, progress.applied);
+    const std::uint64_t end =
+        is_next_batch(backend.store, progress, batch, queue) ? apply_blocks(transaction, batch, topic, progress) : next;
     MirrorTransaction::Result result = transaction.finish();
-    progress.next_offset = std::max(progress.next_offset, end);
     backend.store.commit(progress);
     next = end;
     return result;
   }));
   return next;
+}
+
+void Engine::begin_blocks(Backend backend, const BlockBatch& batch, const std::string& queue) {
+  const Batch& firsts = batch.first_records();
+  OpenBlocks& open = impl_->open_blocks.emplace(backend, fmt::format("{}/{}", firsts.stream(), firsts.topic()), queue);
+  open.transaction.emplace(impl_->begin(backend), open.remedies);
+  open.progress = backend.store.lock_progress(firsts);
+  open.takes_rows = is_next_batch(backend.store, open.progress, batch, queue);
+}
+
+std::uint64_t Engine::append_blocks(const BlockBatch& batch) {
+  OpenBlocks& open = impl_->open_blocks.value();
+  return open.takes_rows ? apply_blocks(open.transaction.value(), batch, open.topic, open.progress) : batch[0].offset;
+}
+
+void Engine::commit_blocks() {
+  OpenBlocks& open = impl_->open_blocks.value();
+  MirrorTransaction::Result result = open.transaction.value().finish();
+  open.backend.store.commit(open.progress);
+  for (const auto& [key, table] : result.tables) impl_->show(key, table, result.activity[key]);
+  impl_->note_commit(open.backend, open.topic, open.queue, result);
+  impl_->open_blocks.reset();
+}
+
+void Engine::discard_blocks() {
+  if (impl_->open_blocks) impl_->failed_queues.insert(impl_->open_blocks->queue);
+  impl_->open_blocks.reset();
 }
 
 std::vector<std::string> Engine::held_keys() const {

@@ -54,6 +54,50 @@ TEST_F(LaneBlocksTest, ASinkResumesInsideABlockAndGetsDeclinedRowsAsRecords) {
   EXPECT_EQ(accounting().delivered, 20U);
 }
 
+TEST_F(LaneBlocksTest, RowsThatWereRolledBackAreReadAgain) {
+  options_.own_positions = true;
+  start();
+  for (int i = 0; i < 3; ++i) add_block(300);
+  ASSERT_EQ(take_blocks(), (Offsets{0, 900}));
+  answer(600, {}, 300);
+  ASSERT_TRUE(lane_->rewind());
+  expect_identity();
+  EXPECT_EQ(lane_->read_next(), Offset(300));
+  EXPECT_EQ(lane_->queued_bytes(), 0U);
+  lane_->flushed();
+  EXPECT_EQ(commit(), 300U);
+  add_block(600);
+  ASSERT_EQ(take_blocks(), (Offsets{300, 900}));
+  answer(900);
+  EXPECT_EQ(commit(), 900U);
+  EXPECT_EQ(accounting().delivered, 900U);
+}
+
+TEST_F(LaneBlocksTest, ARollbackCannotPassADeadLetter) {
+  options_.own_positions = true;
+  start();
+  add(read(0, 3));
+  ASSERT_EQ(take(), (Offsets{0, 1, 2}));
+  answer(2, {{2, outcome(OutcomeClass::kPermanent)}}, 0);
+  EXPECT_FALSE(lane_->rewind());
+  lane_->buried(1);
+  EXPECT_FALSE(lane_->rewind());
+  EXPECT_EQ(lane_->read_next(), Offset(3));
+}
+
+TEST_F(LaneBlocksTest, UncountedRowsNeedNoFlush) {
+  options_.batching.records_max = 300;
+  options_.batching.unacked_records_max = 300;
+  for (const bool counts : {true, false}) {
+    options_.counts_accepted_rows = counts;
+    start();
+    add_block(300);
+    ASSERT_EQ(take_blocks(), (Offsets{0, 300}));
+    answer(300, {}, 0);
+    EXPECT_EQ(lane_->must_flush(), counts);
+  }
+}
+
 TEST_F(LaneBlocksTest, MixedBlocksFillOneBatchOfRecordsUnlessTheSinkTakesThem) {
   options_.batching.records_max = 100;
   start(0, 0);
