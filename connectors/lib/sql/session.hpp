@@ -76,8 +76,8 @@ class Session {
   [[nodiscard]] virtual std::uint32_t apply_block(const Record& /*first*/, const BlockRows& /*rows*/, std::string_view /*topic*/) {
     return 0;
   }
-  // Whether the transaction has created or altered a table, and so blocks others until it ends.
-  [[nodiscard]] virtual bool has_run_ddl() const { return false; }
+  // Whether the transaction may last for seconds. It must not if its DDL blocks others, or if the server would cancel it.
+  [[nodiscard]] virtual bool may_stay_open() const { return false; }
   // Writes the buffered records and waits for the results.
   virtual void flush() = 0;
   // Discards the buffered records and rolls the transaction back.

@@ -197,7 +197,7 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
     }
     offsets_.erase(id);
     unreported_durable_.erase(id);
-    discarded_end_.erase(id);
+    block_history_.erase(id);
   }
 }
 
@@ -206,6 +206,8 @@ void SqlSink::write(const Batch& batch, WriteResult& result) {
   commit_blocks();
   throw_if_rolled_back();
   if (const auto next = take_durable(batch)) result.durable_until(*next);
+  // Another table may begin.
+  if (const auto history = block_history_.find(partition_of(batch)); history != block_history_.end()) history->second.rows_max = 0;
   follow_acknowledgements();
   if (mirror_.has_missed_start(batch)) {
     auto session = take_session(dialect_.ping);

@@ -66,7 +66,14 @@ class SqlSink : public Sink, private TransactionLoop {
     std::uint64_t began_ns = 0;
     std::uint64_t accepted_next = 0;  // 0 until a call has accepted rows
     std::uint64_t offered_next = 0;
+    std::uint64_t rows = 0;
     Progress progress = {};  // outside `cdc` mode
+  };
+  // What a partition's earlier transactions have shown.
+  struct BlockHistory {
+    std::uint64_t discarded_end = 0;  // below it, each batch has its own transaction
+    // The rows whose commit should take a second. The server checks foreign keys and runs AFTER triggers only then.
+    std::uint64_t rows_max = 0;
   };
 
   template <typename Settings>
@@ -131,7 +138,7 @@ class SqlSink : public Sink, private TransactionLoop {
   TableTemplate tables_{settings_};
   std::optional<OpenBlocks> open_blocks_;
   std::map<PartitionId, std::uint64_t> unreported_durable_;
-  std::map<PartitionId, std::uint64_t> discarded_end_;  // below it, each batch has its own transaction
+  std::map<PartitionId, BlockHistory> block_history_;
   bool has_rolled_back_ = false;
   bool direct_ = false;  // a direct load has begun
   std::string direct_token_;

@@ -56,7 +56,8 @@ bool SqlSink::may_open_blocks(const BlockBatch& batch) {
   for (const BlockRows& rows : batch) bytes += rows.block.bytes().size();
   if (bytes < kOpenBatchBytesMin || batch[0].block.is_mixed() || firsts[0].is_redriven()) return false;
   const OffsetRow& offsets = offsets_of(firsts);
-  if (!offsets.is_stored() || batch[0].offset < std::max(offsets.committed(), discarded_end_[partition_of(firsts)])) return false;
+  if (!offsets.is_stored() || batch[0].offset < std::max(offsets.committed(), block_history_[partition_of(firsts)].discarded_end))
+    return false;
   if (settings_.mode != Mode::kCdc) return has_plain_rows(batch[0]);
   return mirror_.takes_block(batch[0]) && !mirror_.has_acknowledgements() && !mirror_.has_missed_start(firsts);
 }
@@ -78,7 +79,9 @@ bool SqlSink::append_blocks(const BlockBatch& batch, BlockResult& result) {
     next = is_mirror ? mirror_.engine().append_blocks(batch) : batch[0].offset + apply_plain_blocks(batch, open.progress);
   });
   if (!is_applied) return false;
-  if (next == batch.next_offset() && !has_blocks_older_than(kOpenBlocksTime) && !session_->has_run_ddl()) {
+  open.rows += next - batch[0].offset;
+  const bool is_full = open.rows >= block_history_[open.partition].rows_max || has_blocks_older_than(kOpenBlocksTime);
+  if (next == batch.next_offset() && !is_full && session_->may_stay_open()) {
     if (!retrier_.joinable()) retrier_ = mirror::start_maintenance(context_, mutex_, [this] { return maintain(); });
     result.accept_until(open.accepted_next = next);
     return true;
@@ -93,12 +96,15 @@ bool SqlSink::commit_blocks() {
   if (!open_blocks_) return true;
   const OpenBlocks& open = *open_blocks_;
   return try_blocks([&] {
+    const std::uint64_t start_ns = context_.monotonic_ns();
     if (settings_.mode == Mode::kCdc) {
       mirror_.commit_blocks();
     } else {
       session_->flush();
       offsets_.at(open.partition).commit(*session_, open.progress);
     }
+    const std::uint64_t commit_ms = 1 + ((context_.monotonic_ns() - start_ns) / 1'000'000);
+    block_history_[open.partition].rows_max = open.rows * static_cast<std::uint64_t>(kOpenBlocksTime.count()) / commit_ms;
     if (open.accepted_next != 0) unreported_durable_[open.partition] = open.accepted_next;
     open_blocks_.reset();
   });
@@ -123,7 +129,7 @@ bool SqlSink::try_blocks(const std::function<void()>& step) {
 void SqlSink::discard_blocks() {
   if (!open_blocks_) return;
   has_rolled_back_ = has_rolled_back_ || open_blocks_->accepted_next != 0;
-  discarded_end_[open_blocks_->partition] = open_blocks_->offered_next;
+  block_history_[open_blocks_->partition].discarded_end = open_blocks_->offered_next;
   open_blocks_.reset();
   mirror_.discard_blocks();
   session_.reset();

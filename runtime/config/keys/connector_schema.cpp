@@ -262,7 +262,7 @@ Schema batching_schema() {
               {.name = "max_unacked_records",
                .kind = Kind::kInteger,
                .description = "Reading pauses when a sink has accepted this many records of a partition without making them durable. Bulk "
-                              "connectors default to 100000.",
+                              "connectors default to 100000. Unless this is set, some sinks do not count table rows.",
                .default_toml = "10000",
                .minimum = 1,
                .maximum = 10'000'000},

@@ -69,15 +69,27 @@ class CsvLoad(BacklogCase):
         job = self.start_sink_late(self.prepare(options="batching.flush_interval = '1h'"), ROWS)
         job.wait(lambda: job.target.value("SELECT count(*) FROM items") == ROWS, "all rows")
 
+    def test_a_slow_trigger_keeps_transactions_small(self):
+        job = self.prepare()
+        job.target("CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(0.15); RETURN NULL; END $$",
+                   "CREATE TRIGGER pause AFTER INSERT ON items FOR EACH ROW WHEN (NEW.id % 1000 = 0) EXECUTE FUNCTION pause()")
+        self.has_each_row_once(self.start_sink_late(job, ROWS), ROWS)
+        self.assertLessEqual(job.target.value(LARGEST_TRANSACTION), 2 * BATCH_ROWS_MAX)
+
+    def test_a_short_statement_timeout_gives_each_batch_its_transaction(self):
+        job = self.prepare()
+        job.target(f"ALTER DATABASE {job.target.name} SET statement_timeout = '9s'")
+        self.has_each_row_once(self.start_sink_late(job, ROWS), ROWS)
+        self.assertLessEqual(job.target.value(LARGEST_TRANSACTION), BATCH_ROWS_MAX)
+
     def test_bad_rows_are_the_only_dead_letters(self):
-        bad = random.Random(SEED).sample(range(ROWS), 3)
+        bad = random.Random(SEED).sample(range(3 * BATCH_ROWS_MAX, ROWS), 3)
         for isolation in "in_process", "process":
             with self.subTest(isolation):
                 job = self.start_sink_late(self.prepare(f"id <> ALL (ARRAY{bad})", f"isolation = '{isolation}'"), ROWS)
                 self.has_each_row_once(job, ROWS - len(bad))
                 job.wait(lambda job=job: job.records(dead=True) == len(bad), "the dead letters")
                 self.assertEqual(job.daemon.status(job.sink_key)["retries"], 0)
-                self.assertIn("one batch at a time", job.daemon.log())
 
     def test_cuts_inside_a_copy(self):
         job = self.prepare()
@@ -108,7 +120,7 @@ class FirstCopy(BacklogCase):
         self.assertGreater(job.target.value(LARGEST_TRANSACTION), BATCH_ROWS_MAX)
 
     def test_a_bad_row_holds_the_table(self):
-        bad = random.Random(SEED).randint(BATCH_ROWS_MAX, ROWS)
+        bad = random.Random(SEED).randint(4 * BATCH_ROWS_MAX, ROWS)
         job = self.start_sink_late(self.prepare(f"{ITEMS} ALTER TABLE items ADD CONSTRAINT strict CHECK (id <> {bad})"), ROWS)
         job.holds("items", f"contains \\({bad}, ", "")
         job.target("ALTER TABLE items DROP CONSTRAINT strict")

@@ -111,7 +111,7 @@ void ChangeWriter::pause() {
 
 void ChangeWriter::discard() {
   sets_.clear();
-  runs_ahead_ = false;
+  runs_ahead_ = has_adapted_ = false;
   parallel_.forbid();
   if (parallel_.is_spread()) parallel_.close();
 }
@@ -139,7 +139,10 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
   pause();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
-  target->adapt(change, row);
+  if (!target->has_columns(change)) {
+    has_adapted_ = true;
+    target->adapt(change, row);
+  }
   if (!staging.empty()) {
     TargetTable& staged = table("", staging);
     staged.adapt_like(*target, change);
@@ -147,6 +150,12 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
   }
   return statements_.try_emplace(shape_, Cached{.table = target, .statement = {*target, change, fields_are_text, config_, locator}})
       .first->second;
+}
+
+void ChangeWriter::adapt(const RowChange& change, const rows::Description& row) {
+  finish();
+  has_adapted_ = true;
+  if (table(change.schema, change.table).adapt(change, row, /*may_widen=*/true)) forget();
 }
 
 void ChangeWriter::forget() {

@@ -53,6 +53,10 @@ class ChangeWriter {
   void discard();
   // Valid until the next write or forget.
   [[nodiscard]] TargetTable& table(std::string_view schema, std::string_view name);
+  // Creates the change's table, or adds and widens its columns.
+  void adapt(const RowChange& change, const rows::Description& row);
+  // Whether a table may have been created or altered since discard.
+  [[nodiscard]] bool has_adapted() const { return has_adapted_; }
   // Call when a table's definition may have changed.
   void forget();
   // Call outside a transaction.
@@ -86,6 +90,7 @@ class ChangeWriter {
   RowWriter writer_{sql_, parallel_};
   SetWriter sets_{sql_, writer_};
   bool runs_ahead_ = false;
+  bool has_adapted_ = false;
   RowLocators locators_;
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
   std::unordered_map<std::string, Cached> statements_;

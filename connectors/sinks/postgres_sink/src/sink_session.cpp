@@ -16,6 +16,10 @@ namespace {
 constexpr sql::RowPreparer::Database kRowDatabase{
     .setup_error = "postgres.setup", .names = {.is_possible = is_short_name}, .renames_reserved_tables = true, .plans_record_key = true};
 
+// Those below ten seconds.
+constexpr const char* kShortTimeouts =
+    "SELECT FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout') AND setting ~ '^[1-9][0-9]{0,3}$'";
+
 }  // namespace
 
 SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine)
@@ -29,9 +33,13 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       mirror_(*this, sql_, config, context, writer_) {
   const int version = PQserverVersion(sql_.get());
   std::string settings = session_setup(Workload::kSink, version);
-  if (config.mode != Mode::kCdc && !config.load.is_set && !context.is_one_off())
-    settings += session_setup(Workload::kServerLimits, version);
-  config.mode == Mode::kCdc ? mirror_.set_up(settings) : static_cast<void>(sql_.query(settings));
+  if (config.mode == Mode::kCdc) {
+    mirror_.set_up(settings);
+  } else if (config.load.is_set || context.is_one_off()) {
+    sql_.query(settings);
+  } else {
+    has_short_timeout_ = !sql_.query(settings + session_setup(Workload::kServerLimits, version) + kShortTimeouts).empty();
+  }
   // A load's offsets are beside its staging table.
   if (config.load.is_staged() && !config.schema.empty())
     sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)",
@@ -124,7 +132,6 @@ void SinkSession::start_transaction() {
   engine_.start_transaction(*this);
   preparer_.start_transaction();
   checked_.clear();
-  has_adapted_ = false;
 }
 
 // The table must have been created, because only then does a publication of all tables include it.
@@ -175,9 +182,7 @@ void SinkSession::reload(const RowChange& change) {
 }
 
 void SinkSession::adapt(const RowChange& change, const rows::Description& row) {
-  writer_.finish();
-  has_adapted_ = true;
-  if (writer_.table(change.schema, change.table).adapt(change, row, /*may_widen=*/true)) writer_.forget();
+  writer_.adapt(change, row);
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {

@@ -314,9 +314,13 @@ void TargetTable::require_columns(const RowChange& change, const rows::Descripti
   }
 }
 
-bool TargetTable::adapt(const RowChange& change, const rows::Description& row, bool may_widen) {
+bool TargetTable::has_columns(const RowChange& change) const {
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
-  if (!may_widen && exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return false;
+  return exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing);
+}
+
+bool TargetTable::adapt(const RowChange& change, const rows::Description& row, bool may_widen) {
+  if (!may_widen && has_columns(change)) return false;
   check_fields(change.values);
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");

@@ -59,6 +59,8 @@ class TargetTable final : public sql::PlannedTable {
   // Queues the constructor's reads.
   static void expect(Connection& sql, const std::string& sql_name);
 
+  // Whether the table exists with a column for each field.
+  [[nodiscard]] bool has_columns(const RowChange& change) const;
   // Creates the table, or adds and widens its columns, if the configuration allows. Throws if a field still has no column.
   // Returns true if a column has another type, which outdates the prepared statements for the table.
   bool adapt(const RowChange& change, const rows::Description& row, bool may_widen = false);
