@@ -100,7 +100,7 @@ void append_padded(std::uint64_t number, int width, std::string& out) {
   std::array<char, 20> digits{};
   char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
   for (auto size = end - digits.data(); size < width; ++size) out += '0';
-  out.append(digits.data(), end);
+  for (const char* digit = digits.data(); digit != end; ++digit) out += *digit;
 }
 
 }  // namespace
