@@ -100,8 +100,8 @@ class CsvLoad(BacklogCase):
     def test_kills_inside_a_copy(self):
         chance = random.Random(SEED)
         job = self.start_sink_late(self.prepare("id % 500 <> 0 OR pg_sleep(0.04) IS NOT NULL"), ROWS)
-        for _ in range(3):
-            job.wait(lambda rows=chance.randrange(5000): job.target(COPYING.format(rows)), "a COPY")
+        for rows in chance.sample(range(5000), 3):
+            job.wait(lambda rows=rows: job.target(COPYING.format(rows)), "a COPY")
             job.crash()
         self.has_each_row_once(job, ROWS)
 
