@@ -2,6 +2,7 @@
 #include "snapshot/chunk_reader.hpp"
 
 #include <algorithm>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -37,6 +38,7 @@ class ChunkQuery {
       const std::scoped_lock lock(chunk_.mutex);
       chunk_.visibility = std::move(visibility);
       chunk_.last = std::move(last);
+      chunk_.key_types = select_.key_types();
       chunk_.normal_keys = std::move(normal_keys);
     }
     const bool in_key_order = chunk_.kind == Chunk::Kind::kRange;
@@ -46,14 +48,23 @@ class ChunkQuery {
   }
 
  private:
-  // Starts the transaction and locks the table.
+  // Starts the transaction and locks the table. The same round trip finds the end of a range, if the key's types are known.
   Visibility begin() {
     const std::optional<Visibility> exact = begin_at_slot();
     Pipeline pipeline(sql_);
     if (!exact) Visibility::queue_begin(pipeline);
     select_.queue_lock(pipeline, sql_, config_.publication);
-    const std::vector<Rows> results = pipeline.run();
+    const bool guesses_end = chunk_.kind == Chunk::Kind::kRange && (chunk_.after.empty() || !chunk_.expected_key_types.empty());
+    if (guesses_end) {
+      select_.expect_key_types(chunk_.expected_key_types);
+      pipeline.add(range_end_query());
+    }
+    const std::vector<Rows> results = pipeline.run_each();
+    // If a migration has broken the last query, check_lock has the better error.
+    for (const Rows& result : std::span(results).first(results.size() - (guesses_end ? 1 : 0))) result.check();
     select_.check_lock(results);
+    results.back().check();
+    if (guesses_end && (chunk_.after.empty() || select_.key_types() == chunk_.expected_key_types)) range_end_ = results.back();
     return exact ? *exact : Visibility::begun(results);
   }
 
@@ -74,12 +85,16 @@ class ChunkQuery {
     return key;
   }
 
+  [[nodiscard]] std::string range_end_query() const {
+    return fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 2", select_.key_list(), select_.from(),
+                       select_.after(chunk_.after), chunk_.rows_max - 1);
+  }
+
   // The end of the range comes from the index first, so that another connection can start on the next range.
   // A range ends before the table does only if a row follows, so that the table's last row is in its last chunk.
   std::string range(Key& last) {
     std::string condition = select_.after(chunk_.after);
-    const Rows end = sql_.query(fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 2", select_.key_list(),
-                                            select_.from(), condition, chunk_.rows_max - 1));
+    const Rows end = range_end_ ? range_end_ : sql_.query(range_end_query());
     if (end.size() < 2) return condition;
     last = key_at(end, 0);
     return condition + fmt::format(" AND ({}) <= {}", select_.key_list(), select_.key_value(last));
@@ -133,6 +148,7 @@ class ChunkQuery {
   const std::stop_token& stop_;
   const std::vector<std::size_t> key_ = key_positions(table_);
   TableSelect select_{table_};
+  Rows range_end_;  // if begin has found it
 };
 
 }  // namespace

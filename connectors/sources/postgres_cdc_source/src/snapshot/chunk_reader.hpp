@@ -22,17 +22,19 @@ struct Chunk {
   };
   Kind kind = Kind::kRange;
   std::shared_ptr<const TableDefinition> table;
-  Key after;  // empty at the start of the table
+  Key after;                                    // empty at the start of the table
+  std::vector<std::string> expected_key_types;  // those of an earlier chunk, if there was one
   std::size_t rows_max = 0;
   std::vector<Key> keys;
   bool allows_typed_cells = false;
 
   std::mutex mutex;  // guards the rest
   std::condition_variable_any consumed;
-  std::optional<Visibility> visibility;  // set together with `last`
+  std::optional<Visibility> visibility;  // set together with `last` and `key_types`
   Key last;                              // the range's last key; empty if it reaches the end of the table
-  bool cut_short = false;                // the rows were too large, so `last` has moved back
-  std::vector<Key> normal_keys;          // `keys` as the server writes them
+  std::vector<std::string> key_types;
+  bool cut_short = false;        // the rows were too large, so `last` has moved back
+  std::vector<Key> normal_keys;  // `keys` as the server writes them
   std::deque<RowBlock> blocks;
   bool done = false;
   std::optional<Outcome> error;

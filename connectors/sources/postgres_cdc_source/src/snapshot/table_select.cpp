@@ -59,6 +59,7 @@ void TableSelect::check_lock(const std::vector<Rows>& results) {
   }
   if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");
   search_path_ = facts.text(0, 1);
+  key_types_.clear();
   for (int i = 0; i < PQnfields(types.get()); ++i) key_types_.push_back(types.text(0, i));
   if (filter_result_ && !results.at(*filter_result_).empty()) filter_ = results.at(*filter_result_).text(0, 0);
 }

@@ -25,6 +25,8 @@ class TableSelect {
   void queue_lock(Pipeline& pipeline, const Connection& sql, const std::string& publication);
   // Takes the pipeline's results, which the functions below need. Throws ConnectorError if the table has changed since the snapshot.
   void check_lock(const std::vector<Rows>& results);
+  // Lets key_value and after work before check_lock, which replaces these types.
+  void expect_key_types(std::vector<std::string> types) { key_types_ = std::move(types); }
   // The key as a row of typed literals, because COPY takes no parameters.
   [[nodiscard]] std::string key_value(const Key& key) const;
   // The term, starting with AND, for the rows after a key. Empty for an empty key.
@@ -35,6 +37,7 @@ class TableSelect {
   [[nodiscard]] const std::string& search_path() const { return search_path_; }
   [[nodiscard]] const std::string& from() const { return from_; }
   [[nodiscard]] const std::string& key_list() const { return key_list_; }
+  [[nodiscard]] const std::vector<std::string>& key_types() const { return key_types_; }
   [[nodiscard]] std::size_t width() const { return selected_.size(); }
 
  private:

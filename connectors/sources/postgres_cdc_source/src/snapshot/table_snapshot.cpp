@@ -123,6 +123,7 @@ void TableSnapshot::submit_next() {
   for (const auto& chunk : chunks_) {
     const std::scoped_lock lock(chunk->mutex);
     if (!chunk->visibility || chunk->cut_short || chunk->kind == Chunk::Kind::kTable) return;
+    key_types_ = chunk->key_types;
     reads_keys = reads_keys || chunk->kind == Chunk::Kind::kKeys;
     if (chunk->kind != Chunk::Kind::kRange) continue;
     next->after = chunk->last;
@@ -137,6 +138,7 @@ void TableSnapshot::submit_next() {
     return;
   }
   next->table = table_;
+  next->expected_key_types = key_types_;
   next->allows_typed_cells = parts_.events.prefers_typed_cells();
   next->rows_max = static_cast<std::size_t>(parts_.throttle.limit(static_cast<std::int64_t>(chunk_rows_)));
   chunks_.push_back(next);

@@ -81,6 +81,7 @@ class TableSnapshot {
   bool overflowed_ = false;
   std::deque<std::shared_ptr<Chunk>> chunks_;
   std::optional<Visibility> visibility_;  // of the first chunk
+  std::vector<std::string> key_types_;    // as a recent chunk has found them
   std::size_t chunk_rows_;
   std::uint64_t retry_at_ns_ = 0;
 };
