@@ -12,6 +12,7 @@ constexpr std::size_t kChangesBeforeBusySets = 4;  // the other busy tables are 
 constexpr std::size_t kSetRowsMin = 16;            // and planning a set as much as these
 constexpr std::size_t kCopyRowsMin = 128;          // COPY first waits for the sets before it
 constexpr std::size_t kSetRowsMax = 4096;
+constexpr std::size_t kLaterCopyRowsMin = kSetRowsMax / 2;  // between sets, it also leaves the server idle for two round trips
 // The server applies about a quarter of a full batch while the rest is decoded.
 constexpr std::size_t kChangesBeforeFirstSet = 1024;
 constexpr std::size_t kFirstSetRowsMin = 128;
@@ -128,6 +129,7 @@ void SetWriter::clear() {
   waiting_.clear();
   tables_.clear();
   added_ = bytes_ = 0;
+  has_sent_set_ = false;
 }
 
 void SetWriter::send(Table& table) {
@@ -154,7 +156,8 @@ void SetWriter::send_wave(const Collected& collected, Group wave) {
   const auto kind = [](const Entry& entry) { return std::tuple(entry.is_replaced, entry.statement, entry.is_new, entry.needs_row); };
   for_each_run(wave, kind, [&](Group group) {
     const Entry& first = group.front();
-    const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : kCopyRowsMin);
+    const std::size_t copy_rows_min = has_sent_set_ ? kLaterCopyRowsMin : kCopyRowsMin;
+    const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : copy_rows_min);
     if (copies) writer_.expect_run(*first.statement->row);
     if (first.is_replaced || (group.size() >= kSetRowsMin && !copies)) {
       const SetStatement& set = *first.statement;
@@ -197,6 +200,7 @@ void SetWriter::send_set(const Collected& collected, Group group, const std::str
       if (collected.write_array(group, column, type, arrays[column])) break;
     }
   }
+  has_sent_set_ = true;
   writer_.write_set(sql, arrays, group.front().needs_row ? group.size() : 0);
 }
 

@@ -90,6 +90,7 @@ class SetWriter {
   std::vector<const TargetTable*> busy_;  // had enough changes for sets before the last clear; only compared, as they may be gone
   std::size_t added_ = 0;                 // since the last clear
   std::size_t bytes_ = 0;
+  bool has_sent_set_ = false;  // since the last clear
   std::string identity_;
   Tuple values_;
 };
