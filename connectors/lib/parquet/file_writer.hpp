@@ -26,9 +26,8 @@ class FileWriter {
   void extend(const SchemaPtr& schema);
   void append(const Row& row);
   [[nodiscard]] std::string finish();
-  // The bytes that are complete so far. After clear_output(), finish() returns only the rest.
+  // The bytes that are complete so far.
   [[nodiscard]] std::string_view output() const { return body_; }
-  void clear_output() { body_.clear(); }
   // Passes those bytes and the later ones to `receiver`, which must not throw. finish() then returns only the rest.
   void divert_output(std::function<void(std::string_view)> receiver);
 

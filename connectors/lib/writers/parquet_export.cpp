@@ -141,8 +141,8 @@ ParquetExport::ParquetExport(const std::string& path, const parquet::WriterSetti
       stop_(std::move(stop)),
       layout_{.omits_nulls = description.empty()},  // a described column stays, because one file cannot conflict with another
       file_(path),
-      schema_(described_schema(settings, header, description)),
-      part_(std::in_place, settings_, layout_, schema_, stop_) {
+      schema_(described_schema(settings, header, description)) {
+  begin_part();
   with_fatal_errors([&] { std::filesystem::remove(parts_path(path_)); });
 }
 
@@ -166,7 +166,7 @@ void ParquetExport::append(JsonValue object, std::string_view json_nulls) {
   }
   if (!part_->accepts(schema_)) {
     end_part();
-    part_.emplace(settings_, layout_, schema_, stop_);
+    begin_part();
   }
   part_->extend(schema_);
   write_row(row_);
@@ -186,9 +186,7 @@ std::uint32_t ParquetExport::append_after(const BlockRows& rows, std::uint32_t m
 
 void ParquetExport::write_row(const parquet::Row& row) {
   with_fatal_errors([&] { part_->append(row); });
-  if (part_->output().empty()) return;
-  write_bytes(part_->output());
-  part_->clear_output();
+  if (failure_) std::rethrow_exception(failure_);
 }
 
 void ParquetExport::write_bytes(std::string_view bytes) {
@@ -196,8 +194,21 @@ void ParquetExport::write_bytes(std::string_view bytes) {
   file_bytes_ += bytes.size();
 }
 
+// An exception must not pass through the library.
+void ParquetExport::begin_part() {
+  part_.emplace(settings_, layout_, schema_, stop_).divert_output([this](std::string_view bytes) {
+    try {
+      if (!failure_) write_bytes(bytes);
+    } catch (...) {
+      failure_ = std::current_exception();
+    }
+  });
+}
+
 void ParquetExport::end_part() {
-  write_bytes(with_fatal_errors([&] { return part_->finish(); }));
+  const std::string rest = with_fatal_errors([&] { return part_->finish(); });
+  if (failure_) std::rethrow_exception(failure_);
+  write_bytes(rest);
   part_ends_.push_back(file_bytes_);
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <exception>
 #include <optional>
 #include <set>
 #include <stop_token>
@@ -39,6 +40,7 @@ class ParquetExport {
   void convert(JsonValue object, std::string_view json_nulls);
   void write_row(const parquet::Row& row);
   void write_bytes(std::string_view bytes);
+  void begin_part();
   void end_part();
 
   const std::string path_;
@@ -49,11 +51,12 @@ class ParquetExport {
   parquet::RowConverter converter_{settings_.max_columns};
   parquet::BlockReader block_reader_{settings_.max_columns};
   parquet::SchemaPtr schema_;
+  std::uint64_t file_bytes_ = 0;
+  std::exception_ptr failure_;  // of a write that the library has called
   std::optional<parquet::FileWriter> part_;
   parquet::Row row_;
   std::string rewritten_text_;  // of a row that repeats a field
   JsonDocument rewritten_;
-  std::uint64_t file_bytes_ = 0;
   std::vector<std::uint64_t> part_ends_;
   std::set<std::string> inexact_;
 };
