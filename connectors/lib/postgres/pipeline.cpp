@@ -6,7 +6,7 @@
 namespace sluice::postgres {
 
 std::vector<Rows> Pipeline::run() {
-  std::vector<Rows> results = exchange(/*syncs_each=*/false);
+  std::vector<Rows> results = run_unchecked();
   for (const Rows& result : results) result.check();
   return results;
 }

@@ -26,6 +26,8 @@ class Pipeline {
   // Throws the first error; the server skips the later statements. Outside a transaction, the statements commit together.
   // Like run_each, it leaves the pipeline empty.
   std::vector<Rows> run();
+  // Like run, but the caller checks the results, in order.
+  [[nodiscard]] std::vector<Rows> run_unchecked() { return exchange(/*syncs_each=*/false); }
   // Returns unchecked results. Outside a transaction, each statement commits or fails by itself.
   [[nodiscard]] std::vector<Rows> run_each() { return exchange(/*syncs_each=*/true); }
 

@@ -59,11 +59,11 @@ class ChunkQuery {
       select_.expect_key_types(chunk_.expected_key_types);
       pipeline.add(range_end_query());
     }
-    const std::vector<Rows> results = pipeline.run_each();
+    const std::vector<Rows> results = pipeline.run_unchecked();
     // If a migration has broken the last query, check_lock has the better error.
     for (const Rows& result : std::span(results).first(results.size() - (guesses_end ? 1 : 0))) result.check();
     select_.check_lock(results);
-    results.back().check();
+    results.back().check();  // if a key's type was renamed, the table resumes without the expected types
     if (guesses_end && (chunk_.after.empty() || select_.key_types() == chunk_.expected_key_types)) range_end_ = results.back();
     return exact ? *exact : Visibility::begun(results);
   }
