@@ -37,4 +37,9 @@ class Pacer {
   Instant next_at_{0};
 };
 
+// The next multiple of `period`. Quiet workers that wake together find the processor's caches warm, and so take far less CPU time.
+[[nodiscard]] constexpr Instant next_shared_wake(Instant now, Instant period) {
+  return now - (now % period) + period;
+}
+
 }  // namespace sluice::pipeline

@@ -52,14 +52,18 @@ bool SinkWriter::step(Instant start) {
   // After a failed flush, nothing is added until a flush succeeds.
   if (flush_retry_.attempts() == 0 && write_next(start)) return true;
   // A new instance may find that the failed write was stored, and so have nothing to repeat.
-  const auto is_done = [](const auto& partition) { return partition->caught_up() && partition->lane.progress().drained(); };
-  if (is_unproven_ && std::ranges::all_of(partitions_, is_done)) {
+  if (is_unproven_ && has_committed_all()) {
     end_outage();
     log_recovery();
   }
   if (!flush_due(session_.now())) return false;
   flush(session_.now());
   return true;
+}
+
+bool SinkWriter::has_committed_all() const {
+  return std::ranges::all_of(partitions_,
+                             [](const auto& partition) { return partition->caught_up() && partition->lane.progress().drained(); });
 }
 
 bool SinkWriter::write_next(Instant now) {
@@ -343,7 +347,9 @@ void SinkWriter::flush(Instant now) {
 }
 
 Instant SinkWriter::wake_at(Instant now) const {
-  Instant at = now + kReadWaitMax;
+  // In a daemon of many job files, the wake-ups of quiet sinks take a quarter of the idle CPU time. New records end the wait at once.
+  const bool is_quiet = !session_.config().loaded.job_data_dir.empty() && has_committed_all();
+  Instant at = is_quiet ? next_shared_wake(now, 2 * kReadWaitMax) : now + kReadWaitMax;
   const auto consider = [&](Instant candidate) { at = std::min(at, candidate); };
   const bool held = backing_off(now);
   if (retry_.waiting(now)) consider(retry_.due_at());

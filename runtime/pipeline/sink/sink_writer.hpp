@@ -51,6 +51,7 @@ class SinkWriter {
   void show(Instant now);
 
  private:
+  [[nodiscard]] bool has_committed_all() const;
   [[nodiscard]] bool write_next(Instant now);
   void write(SinkPartition& partition);
   void after_write(SinkPartition& partition, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now);

@@ -133,7 +133,7 @@ Instant SourceWorker::poll_deadline() const {
   // In a daemon of many job files, the wake-ups of quiet sources take most of the idle CPU time.
   constexpr std::chrono::seconds kQuietAfter{10};
   const bool is_quiet = !config().loaded.job_data_dir.empty() && idle_since_ && now() - *idle_since_ > kQuietAfter;
-  return now() + (is_quiet ? 2 * kPollWaitMax : kPollWaitMax);
+  return is_quiet ? next_shared_wake(now(), 2 * kPollWaitMax) : now() + kPollWaitMax;
 }
 
 void SourceWorker::poll_ahead() {

@@ -47,6 +47,11 @@ TEST(BulkLimits, PollsArePacedOnlyWithoutARecentBacklog) {
   EXPECT_EQ(pacer.next_poll_at(), 12s + 50ms);
 }
 
+TEST(QuietWorkers, WakeTogetherWithinOnePeriod) {
+  EXPECT_EQ(next_shared_wake(10s, 2s), 12s);
+  EXPECT_EQ(next_shared_wake(11s + 999ms, 2s), 12s);
+}
+
 TEST(BulkLimits, OccasionalRecordsNeverWait) {
   Pacer pacer(50ms);
   for (Instant now = 10s; now < 20s; now += 15ms) {

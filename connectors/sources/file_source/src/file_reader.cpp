@@ -127,9 +127,13 @@ bool FileReader::poll_once(const PollRequest& request, SourceWriter& writer, boo
     if (more) watch_.skip_next_wait();
     return true;
   }
-  // The periodic scan shares the wake-up at the end of the poll, if that is near.
-  const bool defers_look = next_look_ns_ > earliest_look_ns_ && request.wait_until_ns <= next_look_ns_ + (kLookIntervalNs / 2);
-  if (!more) watch_.wait((defers_look ? request.wait_until_ns : std::min(request.wait_until_ns, next_look_ns_)) - time.monotonic_ns);
+  if (more) return false;
+  // The periodic scan shares the wake-up at the end of the poll, if that is near. Otherwise it runs now, so that the next one can.
+  const bool is_periodic = next_look_ns_ > earliest_look_ns_;
+  const bool defers_look = is_periodic && request.wait_until_ns <= next_look_ns_ + (kLookIntervalNs / 2);
+  if (is_periodic && !defers_look && request.wait_until_ns <= time.monotonic_ns + kLookIntervalNs)
+    next_look_ns_ = std::max(earliest_look_ns_, time.monotonic_ns);
+  watch_.wait((defers_look ? request.wait_until_ns : std::min(request.wait_until_ns, next_look_ns_)) - time.monotonic_ns);
   return false;
 }
 
