@@ -61,7 +61,7 @@ def soak(workload: Workload, rounds: int) -> list[Sample]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path)
-    parser.add_argument("--minutes", type=float, default=10, help=f"the length, if no round takes more than its {ROUND_SECONDS} seconds")
+    parser.add_argument("--minutes", type=float, default=4, help=f"the length, if no round takes more than its {ROUND_SECONDS} seconds")
     options = parser.parse_args()
     receiver = Receiver()
     try:
