@@ -2,6 +2,7 @@
 #include "core/entry/batch.hpp"
 
 #include <algorithm>
+#include <bit>
 
 #include <fmt/format.h>
 
@@ -22,12 +23,18 @@ TimestampUs origin_at(TimestampUs from, std::uint64_t delta) {
   return TimestampUs{static_cast<std::int64_t>(static_cast<std::uint64_t>(from.value()) + delta)};
 }
 
-// Returns the thread's reusable buffer, or a temporary one for a very large batch. Only pages that are written become resident.
+// Returns the thread's reusable buffer, or a temporary one for a very large batch. The buffer grows with the thread's batches, because the
+// kernel's transparent huge pages make even its unwritten part resident, minutes later.
 BatchView::Buffer compression_scratch(std::size_t size) {
   constexpr std::size_t kReusedBytes = 2U << 20;
   if (size > kReusedBytes) return BatchView::new_buffer(size);
-  thread_local const BatchView::Buffer kReused = BatchView::new_buffer(kReusedBytes);
-  return kReused;
+  thread_local BatchView::Buffer reused;
+  thread_local std::size_t capacity = 0;
+  if (size > capacity) {
+    reused = BatchView::new_buffer(std::bit_ceil(size));
+    capacity = std::bit_ceil(size);
+  }
+  return reused;
 }
 
 // Returns the codec that was used and the compressed frames, or kNone if compression is not worthwhile.

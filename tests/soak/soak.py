@@ -34,9 +34,16 @@ def disk_use(directory: Path) -> int:
     return total
 
 
+def allocated_memory(daemon: Daemon) -> int:
+    """Leaves out the pages of the program and its libraries. The kernel drops and reloads those, which can hide or mimic a growth."""
+    assert daemon.process
+    status = dict(line.split(":", 1) for line in Path(f"/proc/{daemon.process.pid}/status").read_text().splitlines())
+    return sum(int(status[name].removesuffix("kB")) for name in ("RssAnon", "RssShmem", "VmSwap")) * 1024
+
+
 def measure(daemon: Daemon) -> Sample:
     series = parse_metrics(daemon.request("GET", "/metrics"))
-    return {"memory": int(series["sluice_process_resident_bytes"]), "descriptors": int(series["sluice_process_descriptors"]),
+    return {"memory": allocated_memory(daemon), "descriptors": int(series["sluice_process_descriptors"]),
             "threads": int(series["sluice_process_threads"]), "series": len(series), "disk": disk_use(daemon.data)}
 
 
