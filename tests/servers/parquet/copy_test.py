@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`sluice copy` from PostgreSQL to Parquet. Usage: copy_test.py BUILD_DIR [unittest arguments]"""
+import json
 from decimal import Decimal
 
 import duckdb
@@ -62,6 +63,20 @@ class Copy(copy_case.CopyCase):
         self.write("t.jsonl", '{"id":1,"a":1,"a":2}\n{"id":2,"a":3}\n')
         self.copy("t.jsonl", "t.parquet")
         self.assertEqual(duckdb.sql(f"FROM '{self.root}/t.parquet'").fetchall(), [(1, 2), (2, 3)])
+
+    def test_json_lines_keep_their_values_where_the_rows_change_their_form(self):
+        notes = ["plain", "", None, "null", "12", 'a "b" \\ \n é 😀']
+        rows = [{"id": n, "note": notes[n % 6], "paid": (True, False, None)[n % 3], "price": n / 8} for n in range(3000)]
+        odd_rows = {"order": {"note": "x", "id": -1, "paid": True, "price": 1.5}, "fewer": {"id": -1}, "more": rows[1] | {"id": -1, "late": "x"},
+                    "nested": rows[1] | {"id": -1, "tags": [1, 2]}}
+        for name, odd in odd_rows.items():
+            self.write(f"{name}.jsonl", "".join(json.dumps(row) + "\n" for row in [*rows[:2000], odd, *rows[2000:]]))
+            query = "SELECT to_json(t) FROM (SELECT * REPLACE (price::double AS price) FROM {}) t ORDER BY id"
+            expected = duckdb.sql(query.format(f"read_json('{self.root}/{name}.jsonl', sample_size = -1)")).fetchall()
+            for output, files in ((f"{name}.parquet", f"{name}.parquet"), ("lake", f"lake/{name}/*.parquet")):
+                with self.subTest(files):
+                    self.assertEqual(self.copy(f"{name}.jsonl", output)["warnings"], [])
+                    self.assertEqual(duckdb.sql(query.format(f"read_parquet('{self.root}/{files}', union_by_name = true)")).fetchall(), expected)
 
     def test_a_failed_or_killed_copy_leaves_the_old_files(self):
         self.sql("CREATE TABLE a AS SELECT 1 id, 0 seconds; CREATE VIEW v AS SELECT n / id id FROM a, generate_series(1, 50000) n "

@@ -138,7 +138,7 @@ Plan::Plan(std::string_view json, const Options& options) {
   table_ = plan["source_table"].text();
   keeps_bad_rows_ = plan["keeps_bad_rows"].as_bool() == true;
   adds_originals_ = plan["adds_originals"].as_bool() == true;
-  const bool writes_parquet = plan["writes_parquet"].as_bool() == true;
+  writes_parquet_ = plan["writes_parquet"].as_bool() == true;
   std::vector<const PlanColumn*> kept;
   for (const JsonValue entry : plan["columns"]) {
     const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;
@@ -146,7 +146,7 @@ Plan::Plan(std::string_view json, const Options& options) {
         changes_columns_ || added.form != ValueForm::kPlain || added.name != added.source || added.type.kind != added.spelling.found;
     if (added.name) kept.push_back(&added);
     if (added.name && entry["is_file"].as_bool() == true) file_column_ = &added;
-    if (writes_parquet && nests_json(added.type)) nested_json_columns_.push_back(added.source);
+    if (writes_parquet_ && nests_json(added.type)) nested_json_columns_.push_back(added.source);
   }
   description_ = describe_columns(table_, kept);
   changes_columns_ = changes_columns_ || file_column_ != nullptr;

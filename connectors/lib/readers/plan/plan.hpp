@@ -95,6 +95,7 @@ class Plan {
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
   // The input columns that have documents inside a list, map or struct, if the destination stores them so.
   [[nodiscard]] const std::vector<std::string>& nested_json_columns() const { return nested_json_columns_; }
+  [[nodiscard]] bool writes_parquet() const { return writes_parquet_; }
   [[nodiscard]] bool changes_columns() const { return changes_columns_; }
   [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
   // Whether the destination needs `_sluice_original_NAME` in place of kJsonNullsHeader.
@@ -109,6 +110,7 @@ class Plan {
   std::string table_;
   std::string description_;
   std::vector<std::string> nested_json_columns_;
+  bool writes_parquet_ = false;
   bool changes_columns_ = false;
   bool keeps_bad_rows_ = false;
   bool adds_originals_ = false;

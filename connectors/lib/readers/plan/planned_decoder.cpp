@@ -8,6 +8,7 @@
 
 #include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/line_input.hpp"
+#include "connectors/lib/readers/plan/json_cells.hpp"
 #include "connectors/lib/readers/plan/planned_row.hpp"
 #include "connectors/lib/readers/survey/first_row_header.hpp"
 
@@ -185,6 +186,8 @@ class PlannedDecoder final : public Decoder {
     record_ =
         Record{.text = values_->convert_object(line), .json = true, .is_json_line = true, .table_schema = values_->plan().description()};
     values_->mark_json_nulls(*record_);
+    // Other destinations may store a line as it is written.
+    if (values_->plan().writes_parquet() && json_cells_.set(record_->text)) record_->csv_row = &json_cells_;
   }
 
   void reject_split_row() {
@@ -241,6 +244,7 @@ class PlannedDecoder final : public Decoder {
   CsvColumns::View view_;
   std::vector<const PlanColumn*> columns_;
   PlannedRow row_;
+  JsonCells json_cells_;
   std::optional<Record> record_;  // kept while the consumer refuses it
   std::string problem_;
   bool is_partial_ = false;

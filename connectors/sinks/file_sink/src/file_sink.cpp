@@ -142,7 +142,7 @@ writers::ExportSettings FileSinkConfig::export_settings() const {
           .format = export_format,
           .compression = export_compression,
           .csv = csv,
-          .parquet = {.codec = export_codec, .row_group_size = 16 * kMiB, .max_columns = 20'000},
+          .parquet = {.codec = export_codec, .row_group_size = 8 * kMiB, .max_columns = 20'000},
           .columns = export_columns};
 }
 

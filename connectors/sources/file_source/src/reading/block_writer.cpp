@@ -49,6 +49,7 @@ void BlockWriter::begin_file(const SourceRecord& common, Route route) {
 
 void BlockWriter::begin_block(const readers::Record& record) {
   const bool is_row = record.csv_row != nullptr;
+  has_cells_ = is_row;
   blocks::Template shape = file_shape_;
   shape.columns = is_row ? record.csv_row->names() : std::vector<std::string>(1);
   shape.payload = {is_row ? blocks::Piece::row(shape.columns.size()) : blocks::Piece::cell(0)};
@@ -65,7 +66,8 @@ void BlockWriter::begin_block(const readers::Record& record) {
 
 BlockWriter::Added BlockWriter::add(const readers::Record& record) {
   if (!is_ordinary(record)) return switch_to_records();
-  if (record.table_schema != table_schema_ && !flush()) return Added::kPollIsFull;
+  const bool has_other_shape = record.table_schema != table_schema_ || (record.csv_row != nullptr) != has_cells_;
+  if (has_other_shape && !flush()) return Added::kPollIsFull;
   if (!is_active_) return Added::kNeedsRecord;
   if (builder_.rows() == 0) begin_block(record);
 

@@ -50,6 +50,7 @@ class BlockWriter {
   Route route_;
   blocks::Template file_shape_;
   std::string table_schema_;
+  bool has_cells_ = false;  // else each row is one line
   std::size_t template_bytes_ = 0;
   blocks::Builder builder_;
   std::string encoded_;
