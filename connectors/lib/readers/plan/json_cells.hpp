@@ -16,7 +16,8 @@ namespace sluice::readers {
 class JsonCells final : public CellRow {
  public:
   // Returns false from the first row that has a nested value, or other names than the first row. A file that alternates between two forms
-  // would otherwise make tiny blocks. `text` must stay valid until the next call. Throws BadRow.
+  // would otherwise make tiny blocks. `text` must stay valid until the next call. The survey has validated it; otherwise this may throw
+  // BadRow.
   [[nodiscard]] bool set(std::string_view text);
 
   std::string_view text() override { return text_; }
@@ -25,12 +26,15 @@ class JsonCells final : public CellRow {
   [[nodiscard]] std::size_t row_bytes() const override { return bytes_; }
 
  private:
+  // Splits a row without escapes, several times faster than the parser. Returns false for any other row.
+  [[nodiscard]] bool split(std::string_view text);
   [[nodiscard]] bool take_names(JsonValue row);
   [[nodiscard]] bool take_values(JsonValue row);
 
   JsonDocument document_;
   std::string_view text_;
   std::vector<std::string> names_;
+  std::vector<std::string> quoted_names_;
   std::vector<blocks::Cell> cells_;
   std::size_t bytes_ = 0;
   bool is_uniform_ = true;
