@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "runtime/config/kafka_topics.hpp"
+#include "runtime/pipeline/pacer.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {
@@ -23,7 +24,7 @@ Result<void> PatternWatch::start() {
   SLUICE_TRY(matched_, list());
   listed_count_ = matched_.size();
   started_at_ = session_.now();
-  next_listing_ = started_at_ + interval();
+  next_listing_ = next_listing_after(started_at_);
   const auto& streams = session_.config().streams;
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     status.conditions.clear();
@@ -41,7 +42,7 @@ Result<void> PatternWatch::start() {
 bool PatternWatch::changed(Instant now) {
   if (now < next_listing_) return false;
   const auto current = list();
-  next_listing_ = session_.now() + interval();
+  next_listing_ = next_listing_after(session_.now());
   if (!current || *current == matched_) return false;
   if (current->size() > std::exchange(listed_count_, current->size())) burst_ends_at_ = now + kTopicListingInterval;
   const Instant least = std::min<Instant>(kSessionTimePerTopic * static_cast<std::int64_t>(current->size()), kPostponedRestartMax);
@@ -61,6 +62,11 @@ Instant PatternWatch::interval() const {
   if (!is_prompt()) return kTopicListingInterval;
   return std::min<Instant>(kPromptListingInterval + (kPromptListingTimePerTopic * static_cast<std::int64_t>(listed_count_)),
                            kTopicListingInterval);
+}
+
+// The quiet sinks of job files wake together. A listing that was due just after their wake-up would wait for the next one.
+Instant PatternWatch::next_listing_after(Instant now) const {
+  return is_prompt() || session_.config().loaded.job_data_dir.empty() ? now + interval() : next_shared_wake(now, interval());
 }
 
 Result<std::vector<Incarnation>> PatternWatch::list() const {

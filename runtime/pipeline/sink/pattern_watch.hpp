@@ -21,6 +21,7 @@ class PatternWatch {
 
  private:
   [[nodiscard]] bool is_prompt() const;
+  [[nodiscard]] Instant next_listing_after(Instant now) const;
   [[nodiscard]] Result<std::vector<Incarnation>> list() const;
 
   SinkSession& session_;
