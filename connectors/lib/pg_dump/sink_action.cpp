@@ -72,11 +72,11 @@ class MoveTarget {
   std::string run() {
     const std::string stage = compare::text_argument(arguments_["stage"], "stage");
     // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running, on any of its connections.
-    if (flag("apply"))
-      sql_.query(
-          fmt::format("SELECT pg_advisory_lock({0}); SELECT pg_advisory_lock_shared({0}); SELECT pg_advisory_unlock({0})", lock_key()));
-    sql_.set_up(postgres::Workload::kAction);
-    sql_.query(fmt::format("SET check_function_bodies = false; {}", kRaiseIndexMemory));  // the first is pg_dump's own setting
+    const std::string lock =
+        fmt::format("SELECT pg_advisory_lock({0}); SELECT pg_advisory_lock_shared({0}); SELECT pg_advisory_unlock({0});", lock_key());
+    // check_function_bodies is pg_dump's own setting.
+    sql_.query(fmt::format("{}{}SET check_function_bodies = false; {}", flag("apply") ? lock : "",
+                           session_setup(postgres::Workload::kAction, PQserverVersion(sql_.get())), kRaiseIndexMemory));
     silence_event_triggers(sql_);
     if (stage == "writes") return sink_.obstacle.empty() ? count_writes(sql_, arguments_["tables"]) : "{}";
     if (stage == "sequences") {
@@ -106,8 +106,7 @@ class MoveTarget {
 
   // The session keeps the server's own limit on the memory of an index build, so that `jobs` does not multiply the raised one.
   [[nodiscard]] std::unique_ptr<Connection> connect_again(const Connection::Options& server, const std::stop_token& stop) const {
-    auto sql = std::make_unique<Connection>(*sink_.server, context_, Connection::Kind::kSql, server, stop);
-    sql->set_up(postgres::Workload::kAction);
+    auto sql = std::make_unique<Connection>(*sink_.server, context_, postgres::Workload::kAction, Connection::Kind::kSql, server, stop);
     silence_event_triggers(*sql);
     if (!sql->query(fmt::format("SELECT pg_try_advisory_lock_shared({}), set_config('search_path', '', false)", lock_key())).flag(0, 0))
       sql.reset();
@@ -242,7 +241,7 @@ class MoveTarget {
   // Moves each sequence past its column's values, unless `except` says that it has the source's value.
   void advance_column_sequences() {
     const std::vector<std::string> known = compare::texts_argument(arguments_["except"], "except");
-    sql_.query("SELECT set_config('search_path', '', false)");
+    sql_.enqueue("SELECT set_config('search_path', '', false)");
     const Rows columns = query_mirrored(kColumnSequences);
     postgres::Pipeline pipeline(sql_);
     std::map<int, std::size_t> places;

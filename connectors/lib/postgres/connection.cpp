@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include <fmt/format.h>
@@ -19,6 +20,8 @@ constexpr std::uint64_t kNsPerMs = 1'000'000;
 constexpr std::uint64_t kCancelCheckMs = 50;
 // Process ids can repeat between the servers behind one proxy.
 constexpr const char* kSessionIdentity = "SELECT pg_backend_pid() || ' ' || extract(epoch FROM pg_postmaster_start_time())";
+constexpr const char* kCurrentSchema = "coalesce(current_schema(), 'public')";
+constexpr std::size_t kSessionsCheckedAtLoginMax = 32;
 // An idle pool is detected in the first round. In a busy pool, another client can take the session between two queries.
 constexpr int kPoolerProbeRounds = 8;
 
@@ -52,13 +55,18 @@ constexpr int kPoolerProbeRounds = 8;
   }
 }
 
-std::string first_cell(Connection& connection, const std::string& statement) {
+// No result if the server refuses the statement.
+Rows try_query(Connection& connection, const std::string& statement) {
   try {
-    const Rows rows = connection.query(statement);
-    return rows.empty() ? "" : rows.text(0, 0);
+    return connection.query(statement);
   } catch (const SqlError&) {
-    return "";
+    return Rows();
   }
+}
+
+std::string first_cell(Connection& connection, const std::string& statement) {
+  const Rows rows = try_query(connection, statement);
+  return !rows || rows.empty() ? "" : rows.text(0, 0);
 }
 
 // `identity` is the result of kSessionIdentity. A pooler that passes the session on releases the lock and changes the application name.
@@ -111,7 +119,8 @@ void Rows::check() const {
                   .constraint = field(PG_DIAG_CONSTRAINT_NAME)});
 }
 
-Connection::Connection(const ConnectionConfig& config, const Context& context, Kind kind, Options options, std::stop_token stop)
+Connection::Connection(const ConnectionConfig& config, const Context& context, Workload workload, Kind kind, Options options,
+                       std::stop_token stop)
     : context_(context), stop_(std::move(stop)), timeout_(config.timeout) {
   // A pooler refuses the parameter even if it is false.
   if (kind == Kind::kReplication) options.emplace_back("replication", "database");
@@ -133,23 +142,45 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
                                   PQhost(get()), PQport(get())),
                       "Connect directly to PostgreSQL, or use a pool in session mode (PgBouncer: pool_mode = session).");
   }
-  start_session(config, identity);
+  start_session(config, workload, identity);
 }
 
-void Connection::start_session(const ConnectionConfig& config, const std::string& first_identity) {
+// The same round trip asks about the connector's earlier sessions, which have nearly always ended.
+void Connection::start_session(const ConnectionConfig& config, Workload workload, const std::string& first_identity) {
+  constexpr int kFirstStateColumn = 3;
   const sql::Query own = std::bind_front(first_cell, std::ref(*this));
   const std::uint64_t token = sql::new_session_token();
-  const std::string setup = session_setup(Workload::kCommon, PQserverVersion(get()));
-  const std::string identity = own(fmt::format("{}{}, pg_try_advisory_lock({})", setup, kSessionIdentity, token));
+  std::string setup = session_setup(Workload::kCommon, PQserverVersion(get()));
+  if (workload != Workload::kCommon) setup += session_setup(workload, PQserverVersion(get()));
+  const std::string start = fmt::format("{}{}, {}, pg_try_advisory_lock({})", setup, kSessionIdentity, kCurrentSchema, token);
+  std::vector<sql::ServerSession> earlier =
+      sql::abandoned_by(describe_session(context_.connector_key(), first_identity, token, nullptr).owner);
+  earlier.resize(std::min(earlier.size(), kSessionsCheckedAtLoginMax));
+  std::string states;
+  for (const sql::ServerSession& other : earlier) states += fmt::format(", ({})", other.state_query);
+  Rows facts = try_query(*this, start + states);
+  if (!facts && !states.empty()) facts = try_query(*this, start);
+  const std::string identity = !facts || facts.empty() ? "" : facts.text(0, 0);
   if (identity.empty()) query(setup);  // the error has undone it
+  if (!identity.empty()) first_schema_ = facts.text(0, 1);
   // A proxy that sends plain reads to a standby has two sessions, and one is idle while the other works.
   if (identity.empty() || (identity != first_identity && own(kSessionIdentity) != identity)) return watch_->disable();
   sql::ServerSession session = describe_session(context_.connector_key(), identity, token, PQparameterStatus(get(), "application_name"));
-  sql::end_abandoned_sessions(session.owner, own);
+  std::set<std::string> gone;
+  for (int i = kFirstStateColumn; i < PQnfields(facts.get()); ++i) {
+    if (facts.view(0, i) == "gone") gone.insert(earlier.at(static_cast<std::size_t>(i - kFirstStateColumn)).state_query);
+  }
+  sql::end_abandoned_sessions(session.owner,
+                              [&](const std::string& statement) { return gone.contains(statement) ? "gone" : own(statement); });
   watch_->start(std::move(session), [config, &context = context_, server = same_server()](const std::stop_token& stop) -> sql::Query {
     const auto second = std::make_shared<Connection>(config, context, Kind::kProbe, server, stop);
     return [second](const std::string& statement) { return first_cell(*second, statement); };
   });
+}
+
+const std::string& Connection::first_schema() {
+  if (first_schema_.empty()) first_schema_ = query(fmt::format("SELECT {}", kCurrentSchema)).text(0, 0);
+  return first_schema_;
 }
 
 // A pooler does not report its mode. The session is shared if this client moves to another one, or a second client gets it.

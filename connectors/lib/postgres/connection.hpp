@@ -123,10 +123,17 @@ class Connection {
 
   // `stop` ends the waits too.
   Connection(const ConnectionConfig& config, const Context& context, Kind kind = Kind::kSql, Options options = {},
+             std::stop_token stop = {})
+      : Connection(config, context, Workload::kCommon, kind, std::move(options), std::move(stop)) {}
+  // Also sets up a workload, without a further round trip.
+  Connection(const ConnectionConfig& config, const Context& context, Workload workload, Kind kind = Kind::kSql, Options options = {},
              std::stop_token stop = {});
 
   // Options that lead another connection to the same one of several hosts.
   [[nodiscard]] Options same_server() const;
+
+  // The schema that was current at the login, or `public`.
+  [[nodiscard]] const std::string& first_schema();
 
   void set_up(Workload workload) { query(session_setup(workload, PQserverVersion(get()))); }
 
@@ -149,6 +156,8 @@ class Connection {
   // Each is one statement other than COPY. A receiver also gets a failed result; it must not throw or use the connection.
   using Receiver = std::function<void(const Rows&)>;
   void enqueue(const std::string& sql, const Parameters& parameters = {}, Receiver receiver = {});
+  // Like enqueue. The result is set once the queue has been drained.
+  [[nodiscard]] std::shared_ptr<const Rows> later(const std::string& sql, const Parameters& parameters = {});
   // `send` calls one of libpq's PQsend functions.
   template <typename Send>
   void enqueue_call(Send send, Receiver receiver = {}) {
@@ -211,8 +220,8 @@ class Connection {
   [[nodiscard]] bool skip_host(Options& options) const;
   // Detects a pooler in transaction or statement mode, and leaves no session state.
   [[nodiscard]] bool shares_session(const ConnectionConfig& config);
-  // Applies Workload::kCommon, and starts the watch.
-  void start_session(const ConnectionConfig& config, const std::string& first_identity);
+  // Applies Workload::kCommon and `workload`, and starts the watch.
+  void start_session(const ConnectionConfig& config, Workload workload, const std::string& first_identity);
   Rows receive(bool has_sync, const Receiver& on_row);
   // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
   void await_input(std::uint64_t& deadline);
@@ -225,6 +234,7 @@ class Connection {
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   std::unique_ptr<char, void (*)(void*)> copy_row_{nullptr, PQfreemem};
   int socket_ = -1;
+  std::string first_schema_;
   std::vector<Command> queue_;
   bool queues_in_transaction_ = false;
   std::map<std::string, Reads> reads_;                 // by subject

@@ -38,10 +38,15 @@ Rows Connection::query(const std::string& sql, const Parameters& parameters) {
     send(sql, parameters);
     return finish();
   }
-  const auto result = std::make_shared<Rows>();
-  enqueue(sql, parameters, [result](const Rows& rows) { *result = rows; });
+  const auto result = later(sql, parameters);
   settle();
   return *result;
+}
+
+std::shared_ptr<const Rows> Connection::later(const std::string& sql, const Parameters& parameters) {
+  auto result = std::make_shared<Rows>();
+  enqueue(sql, parameters, [result](const Rows& rows) { *result = rows; });
+  return result;
 }
 
 void Connection::enqueue(const std::string& sql, const Parameters& parameters, Receiver receiver) {

@@ -57,7 +57,7 @@ void create_private_table(Connection& sql, const std::string& table, std::string
   const std::string statement =
       kind == PrivateKind::kShared
           ? fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} {}", table, definition)
-          : fmt::format("CREATE {}TABLE {} {}", kind == PrivateKind::kUnlogged ? "UNLOGGED " : "", table, definition);
+          : fmt::format("CREATE TABLE {} {}", table, definition);
   const bool begins = !sql.in_transaction();
   try {
     const Rows changes = sql.query(fmt::format("{}{}; {}", begins ? "BEGIN; " : "", statement, privilege_query(kRevokeAllGrants, table)));
@@ -66,6 +66,19 @@ void create_private_table(Connection& sql, const std::string& table, std::string
     if (begins && PQtransactionStatus(sql.get()) == PQTRANS_INERROR) sql.query("ROLLBACK");
     throw;
   }
+}
+
+std::string create_tables_to_make_private(Connection& sql, const std::vector<std::pair<std::string, std::string>>& tables,
+                                          bool is_unlogged) {
+  std::vector<std::shared_ptr<const Rows>> changes;
+  for (const auto& [table, definition] : tables) {
+    sql.enqueue(fmt::format("CREATE {}TABLE {} {}", is_unlogged ? "UNLOGGED " : "", table, definition));
+    changes.push_back(sql.later(privilege_query(kRevokeAllGrants, table)));
+  }
+  sql.settle();
+  std::string statements;
+  for (std::size_t i = 0; i < tables.size(); ++i) statements += marking_statements(tables[i].first, *changes[i]);
+  return statements;
 }
 
 void make_private(Connection& sql, const std::string& table) {
@@ -77,7 +90,7 @@ void revoke_default_privileges(Connection& sql, const std::string& table) {
 }
 
 void grant_default_privileges(Connection& sql, const std::string& table) {
-  if (const Rows changes = sql.query(privilege_query(kGrantDefaults, table)); !changes.empty()) sql.query(changes.text(0, 0));
+  if (const Rows changes = sql.read_once(privilege_query(kGrantDefaults, table)); !changes.empty()) sql.query(changes.text(0, 0));
 }
 
 }  // namespace sluice::postgres

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "connectors/lib/postgres/connection.hpp"
 
@@ -13,7 +15,6 @@ namespace sluice::postgres {
 
 enum class PrivateKind : std::uint8_t {
   kOrdinary,
-  kUnlogged,
   kShared,  // other workers and connectors use it too, so it may exist
 };
 
@@ -21,6 +22,11 @@ enum class PrivateKind : std::uint8_t {
 // further statements.
 void create_private_table(Connection& sql, const std::string& table, std::string_view definition,
                           PrivateKind kind = PrivateKind::kOrdinary);
+
+// Creates tables in the open transaction, in one round trip with the queued commands. Each has a name and a definition.
+// Returns the statements that make them private, which must run before the commit.
+[[nodiscard]] std::string create_tables_to_make_private(Connection& sql, const std::vector<std::pair<std::string, std::string>>& tables,
+                                                        bool is_unlogged);
 
 // Revokes the other roles' privileges on the table and its identity sequence. Does nothing unless the user owns the table.
 void make_private(Connection& sql, const std::string& table);

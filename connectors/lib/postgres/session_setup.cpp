@@ -15,6 +15,8 @@ constexpr const char* kTextFormats =
     "SET standard_conforming_strings = on; SET xmloption = content;";
 // A row security policy must fail a statement instead of hiding rows.
 constexpr const char* kAllRows = "SET row_security = off; SET jit = off;";
+constexpr const char* kDurableCommits =
+    "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';";
 
 std::string statement_limits(std::string_view value, int server_version) {
   std::string settings = fmt::format("SET statement_timeout = {0}; SET lock_timeout = {0};", value);
@@ -41,14 +43,18 @@ std::string session_setup(Workload workload, int server_version) {
       return statement_limits("DEFAULT", server_version) + "SET default_transaction_read_only = on;";
     case Workload::kSink:
       // The timeout frees the locks of a frozen instance. A commit must be durable before its records are reported as delivered.
-      return "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;"
-             "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off';";
+      return std::string(
+                 "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;") +
+             kDurableCommits;
     case Workload::kMirror:
       return kAllRows + lock_timeout(kMirrorLockTimeout);  // a table that stays locked is held
     case Workload::kEnumTypes:
       return lock_timeout("30s");  // the server would not notice a deadlock with the first session
     case Workload::kAction:
       return kAllRows + lock_timeout("10s");  // a statement that waits for a lock blocks the table's other users
+    case Workload::kLoad:
+      // A statement that waits for a strong lock blocks the table's other users. One statement publishes all rows.
+      return lock_timeout("10s") + "SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;" + kDurableCommits;
     case Workload::kOrderedReads:
       // With stale statistics, the planner could otherwise read the whole table for each chunk.
       return "SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off; SET enable_mergejoin = off;"

@@ -19,6 +19,7 @@ enum class Workload : std::uint8_t {
   kMirror,         // follows kSink
   kEnumTypes,      // a mirror's second session
   kAction,         // an action that reads or alters tables
+  kLoad,           // stages and publishes a load
   kOrderedReads,   // follows kAction, for a comparison in chunks
   kLongRead,       // a replication stream or a one-time read
   kCatalog,        // follows kLongRead, for the session that a stream waits for

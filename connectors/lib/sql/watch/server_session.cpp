@@ -51,14 +51,17 @@ void abandon(ServerSession session) noexcept {
   list.sessions.push_back(std::move(session));
 }
 
-void end_abandoned_sessions(const std::string& owner, const Query& query) {
+std::vector<ServerSession> abandoned_by(const std::string& owner) {
   AbandonedSessions& list = abandoned_sessions();
   std::vector<ServerSession> own;
-  {
-    const std::scoped_lock lock(list.mutex);
-    std::ranges::copy_if(list.sessions, std::back_inserter(own), [&](const ServerSession& session) { return session.owner == owner; });
-  }
-  for (const ServerSession& session : own) {
+  const std::scoped_lock lock(list.mutex);
+  std::ranges::copy_if(list.sessions, std::back_inserter(own), [&](const ServerSession& session) { return session.owner == owner; });
+  return own;
+}
+
+void end_abandoned_sessions(const std::string& owner, const Query& query) {
+  AbandonedSessions& list = abandoned_sessions();
+  for (const ServerSession& session : abandoned_by(owner)) {
     if (!session.end(query)) continue;
     const std::scoped_lock lock(list.mutex);
     std::erase_if(list.sessions, [&](const ServerSession& other) { return other == session; });

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 namespace sluice::sql {
 
@@ -37,6 +38,7 @@ struct ServerSession {
 // Remembers a session whose connection is closed. Behind a stalled proxy, the server does not notice that, and the session keeps its locks
 // and its replication slot. The list belongs to the process, so it outlasts a reopened connector, but not a restarted daemon.
 void abandon(ServerSession session) noexcept;
+[[nodiscard]] std::vector<ServerSession> abandoned_by(const std::string& owner);
 // Kills the owner's abandoned sessions. A busy one is left for a later call, so that it can finish a migration.
 void end_abandoned_sessions(const std::string& owner, const Query& query);
 

@@ -55,7 +55,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   ConnectionConfig server = config;
   JsonDocument document;
   if (document.parse(arguments)["step"].text() == "identify") server.oldest_server = kOldestReadServer;
-  Connection connection(server, context);
+  Connection connection(server, context, config.load.is_set ? Workload::kLoad : Workload::kCommon);
   if (config.load.is_set) {
     TableLoad load(connection, config, context.connector_key());
     if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);

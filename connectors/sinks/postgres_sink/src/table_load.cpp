@@ -28,7 +28,7 @@ constexpr const char* kLoadedColumns = R"(
         SELECT atttypid, atttypmod, 0
         UNION ALL SELECT d.typbasetype, d.typtypmod, depth + 1 FROM chain JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
       SELECT * FROM chain ORDER BY depth DESC LIMIT 1) base
-    WHERE attrelid = $1 AND attnum > 0 ORDER BY attnum)";
+    WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum)";
 
 // A sequence is named as text, so that the staging table does not depend on the target.
 constexpr const char* kStagedAttributes = R"(
@@ -52,10 +52,10 @@ constexpr const char* kUnindexedSelfReferences = R"(
                         AND (indkey::int2[])[0:cardinality(conkey) - 1] @> conkey))";
 
 // Whether the user may use the ledger, which is null if it is missing, and whether the user may create it, which is null without its
-// schema.
+// schema. The caller adds a third column.
 constexpr const char* kLedgerPrivileges = R"(
     SELECT has_table_privilege(t, 'SELECT') AND has_table_privilege(t, 'INSERT') AND has_table_privilege(t, 'DELETE'),
-      has_schema_privilege(to_regnamespace($2), 'CREATE')
+      has_schema_privilege(to_regnamespace($2), 'CREATE'), {}
     FROM to_regclass($1) t)";
 
 // For a lookup of each row. The statistics do not describe a table that this transaction fills or empties.
@@ -78,12 +78,8 @@ TableLoad::TableLoad(Connection& sql, const SinkConfig& config, std::string_view
     : ServerLoad(config.load, config.table, connector, '"'),
       sql_(sql),
       is_native_(config.native_types),
-      schema_(config.schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : config.schema) {
+      schema_(config.schema.empty() ? sql.first_schema() : config.schema) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema") sql::refuse_load(fmt::format("the schema {} is reserved", schema_));
-  // A statement that waits for a strong lock blocks the table's other users. One statement publishes all rows.
-  sql_.query(
-      "SET lock_timeout = '10s'; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0; "
-      "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
 }
 
 bool TableLoad::holds(const std::string& table, std::string_view condition) {
@@ -104,11 +100,18 @@ std::vector<std::string> TableLoad::table_names() {
 }
 
 LoadedTable TableLoad::read(const std::string& table) {
+  return read(table, /*with_key=*/true);
+}
+
+LoadedTable TableLoad::read(const std::string& table, bool with_key) {
+  const auto columns = sql_.later(kLoadedColumns, {qualified(table)});
   const Rows found =
       sql_.query("SELECT oid, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = to_regclass($1)", {qualified(table)});
   if (found.empty()) return {.name = table};
-  LoadedTable described{.name = table, .exists = true, .key = key_columns(sql_, static_cast<Oid>(found.number(0, 0)))};
-  const Rows rows = sql_.query(kLoadedColumns, {found.text(0, 0)});
+  LoadedTable described{.name = table, .exists = true};
+  // The table may have been created between the two queries.
+  const Rows rows = columns->empty() ? sql_.query(kLoadedColumns, {qualified(table)}) : *columns;
+  if (with_key) described.key = key_columns(sql_, static_cast<Oid>(found.number(0, 0)));
   for (int i = 0; i < rows.size(); ++i) {
     const oid::Modified actual{.type = static_cast<Oid>(rows.number(i, 5)), .modifier = std::stoll(rows.text(i, 6))};
     Type type = type_of_postgres(actual.type, actual.modifier);
@@ -134,42 +137,62 @@ std::optional<bool> TableLoad::has_rows(const std::string& table) {
 
 void TableLoad::lock(const std::string& table) {
   const std::uint64_t id = cdc::Fingerprint().add("sluice_load").add(schema_).add(table).value() >> 1U;
-  sql_.query(fmt::format("SET LOCAL lock_timeout = 0; SELECT pg_advisory_lock({})", id));
+  sql_.enqueue("SELECT set_config('lock_timeout', '0', true)");
+  sql_.enqueue(fmt::format("SELECT pg_advisory_lock({})", id));
+  sql_.enqueue_sync();  // a new transaction sees the tables that the lock's last holder has created
 }
 
 std::string TableLoad::column_name(const LoadedTable& /*table*/, const std::string& field) const {
   return free_column_name(field);
 }
 
-std::string TableLoad::type_name(const Type& type) {
-  if (is_list_of_json(type)) return "jsonb[]";
+const Rows& TableLoad::expect_type_name(const Type& type) {
   const auto [id, modifier] = column_type_for(type, /*has_database_text=*/false, is_native_);
-  return sql_.query("SELECT format_type($1, $2)", {std::to_string(id), std::to_string(modifier)}).text(0, 0);
+  const auto [entry, is_new] = type_names_.try_emplace({std::to_string(id), std::to_string(modifier)});
+  if (is_new) entry->second = sql_.later("SELECT format_type($1, $2)", entry->first);
+  return *entry->second;
 }
 
-void TableLoad::note_type(const std::string& table, const Planned& column, const Type& type) {
+std::string TableLoad::type_name(const Type& type) {
+  if (is_list_of_json(type)) return "jsonb[]";
+  const Rows& name = expect_type_name(type);
+  sql_.settle();
+  return name.text(0, 0);
+}
+
+std::string TableLoad::type_note(const std::string& table, const Planned& column, const Type& type) const {
   const Type& element = is_native_ && type.kind == TypeKind::kList ? type.children.at(0) : type;
   const bool has_comment = !is_list_of_json(type) && sql::has_type_comment(element.kind, is_native_) &&
                            column_type_for(type, /*has_database_text=*/false, is_native_).type != oid::kText;
-  if (!has_comment && (!column.existing || !column.existing->widens)) return;
-  sql_.query(fmt::format("COMMENT ON COLUMN {}.{} IS {}", qualified(table), column.quoted,
-                         string_literal(has_comment ? sql::type_comment(type) : "")));
+  if (!has_comment && (!column.existing || !column.existing->widens)) return "";
+  return fmt::format("COMMENT ON COLUMN {}.{} IS {};", qualified(table), column.quoted,
+                     string_literal(has_comment ? sql::type_comment(type) : ""));
 }
 
-void TableLoad::mark_as_ours() {
-  sql_.query(fmt::format("COMMENT ON TABLE {} IS {}", qualified(target()), string_literal(own_comment(read(target())))));
+void TableLoad::mark_as_ours(const LoadedTable& table) {
+  sql_.enqueue(fmt::format("COMMENT ON TABLE {} IS {}", qualified(target()), string_literal(own_comment(table))));
 }
 
 // A row that lacks a field gets the column's default. The checks reject a row while its number is still known.
-std::string TableLoad::staged_definition(const Planned& column, bool has_checks) {
-  std::string definition = column.quoted + ' ';
-  if (column.new_type) definition += type_name(*column.new_type);
-  if (column.existing && !column.new_type) definition += column.existing->native;
-  if (column.existing && !(column.new_type && load().retype)) {
-    const Rows attributes = sql_.query(kStagedAttributes, {qualified(target()), column.name});
-    definition.append(attributes.view(0, 0)).append(has_checks ? attributes.view(0, 1) : "");
+std::string TableLoad::staged_columns(const Plan& plan) {
+  std::vector<std::shared_ptr<const Rows>> attributes;
+  for (const Planned& column : plan) {
+    if (column.new_type && !is_list_of_json(*column.new_type)) expect_type_name(*column.new_type);
+    const bool inherits = column.existing && !(column.new_type && load().retype);
+    attributes.push_back(inherits ? sql_.later(kStagedAttributes, {qualified(target()), column.name}) : nullptr);
   }
-  return column.is_key ? definition + " NOT NULL" : definition;
+  // A BEFORE INSERT trigger may correct a row.
+  const bool has_checks = holds(target(), "relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 7 = 7)");
+  std::string columns;
+  for (std::size_t i = 0; i < plan.size(); ++i) {
+    const Planned& column = plan[i];
+    append_item(columns, column.quoted + ' ');
+    if (column.new_type) columns += type_name(*column.new_type);
+    if (column.existing && !column.new_type) columns += column.existing->native;
+    if (attributes[i]) columns.append(attributes[i]->view(0, 0)).append(has_checks ? attributes[i]->view(0, 1) : "");
+    if (column.is_key) columns += " NOT NULL";
+  }
+  return columns;
 }
 
 bool TableLoad::wants_direct(const Plan& plan) {
@@ -184,16 +207,12 @@ bool TableLoad::wants_direct(const Plan& plan) {
                                      load().key.size(), names));
 }
 
-bool TableLoad::publishes_new_tables() {
+std::string TableLoad::publishes_new_tables() const {
   constexpr int kFirstWithSchemaPublications = 150'000;
-  if (!sql_.query("SELECT FROM pg_publication WHERE puballtables").empty()) return true;
-  return PQserverVersion(sql_.get()) >= kFirstWithSchemaPublications &&
-         !sql_.query("SELECT FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1)", {quote(schema_)}).empty();
-}
-
-void TableLoad::create_staging(std::string_view suffix, std::string_view columns, bool is_unlogged) {
-  create_private_table(sql_, qualified(staging(suffix)), fmt::format("({})", columns),
-                       is_unlogged ? PrivateKind::kUnlogged : PrivateKind::kOrdinary);
+  constexpr const char* kAllTables = "EXISTS (SELECT FROM pg_publication WHERE puballtables)";
+  if (PQserverVersion(sql_.get()) < kFirstWithSchemaPublications) return kAllTables;
+  return fmt::format("{} OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnnspid = to_regnamespace({}))", kAllTables,
+                     string_literal(quote(schema_)));
 }
 
 // An earlier release gave its staging tables the default privileges.
@@ -206,11 +225,12 @@ bool TableLoad::secure_staging(std::string_view suffix) {
 }
 
 TableLoad::LedgerAccess TableLoad::open_ledger(bool creates) {
-  const Rows found = sql_.query(kLedgerPrivileges, {qualified(sql::kLedgerTable), quote(schema_)});
+  const Rows found = sql_.query(fmt::format(kLedgerPrivileges, creates ? publishes_new_tables() : "false"),
+                                {qualified(sql::kLedgerTable), quote(schema_)});
   if (!found.is_null(0, 0)) return found.flag(0, 0) ? LedgerAccess::kUsable : LedgerAccess::kDenied;
   if (!found.is_null(0, 1) && !found.flag(0, 1)) return LedgerAccess::kDenied;
   // A subscriber would stop at the new table.
-  if (!creates || found.is_null(0, 1) || (!load().ledger.is_required && publishes_new_tables())) return LedgerAccess::kMissing;
+  if (!creates || found.is_null(0, 1) || (!load().ledger.is_required && found.flag(0, 2))) return LedgerAccess::kMissing;
   try {
     create_private_table(sql_, qualified(sql::kLedgerTable), fmt::format("({}, PRIMARY KEY ({}))", sql::kLedgerColumns, sql::kLedgerKey),
                          PrivateKind::kShared);
@@ -252,27 +272,28 @@ bool TableLoad::begin() {
   const Plan plan = plan_for(table);
   if (table.exists && load().mode == LoadMode::kReplace) check_no_cascade();
   if (plan.empty() || (table.exists && wants_direct(plan))) return false;
+  const auto facts = sql_.later(fmt::format("SELECT to_regnamespace($1), {}", publishes_new_tables()), {quote(schema_)});
+  std::string columns = staged_columns(plan);
   // A subscriber stops at a table that it lacks. Publications leave out unlogged tables.
-  const bool is_hidden = publishes_new_tables();
-  // A BEFORE INSERT trigger may correct a row.
-  const bool has_checks = holds(target(), "relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 7 = 7)");
-  std::string columns;
-  for (const Planned& column : plan) append_item(columns, staged_definition(column, has_checks));
+  const bool is_hidden = facts->flag(0, 1);
   if (table.exists || is_hidden || !load().key.empty())
     append_item(columns, fmt::format("{} bigint GENERATED ALWAYS AS IDENTITY (CACHE 10000)", sql::kLoadOrder));
-  sql_.query("BEGIN");
-  if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0))
-    sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl')); CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
-  create_staging("", columns, is_hidden);
-  create_staging("_offsets", kOffsetColumns, is_hidden);
+  sql_.begin();
+  if (facts->is_null(0, 0)) {
+    sql_.enqueue("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+    sql_.enqueue("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
+  }
+  std::string statements = create_tables_to_make_private(
+      sql_, {{qualified(staging()), fmt::format("({})", columns)}, {qualified(staging("_offsets")), fmt::format("({})", kOffsetColumns)}},
+      is_hidden);
   for (const Planned& column : plan) {
     if (column.new_type) {
-      note_type(staging(), column, *column.new_type);
+      statements += type_note(staging(), column, *column.new_type);
     } else if (column.existing && column.existing->widens) {
-      note_type(staging(), column, column.existing->type);
+      statements += type_note(staging(), column, column.existing->type);
     }
   }
-  sql_.query("COMMIT");
+  sql_.query(statements + "COMMIT");
   return true;
 }
 
@@ -285,6 +306,16 @@ LoadState TableLoad::status(std::string_view token) {
   if (holds(staging("_done"), "true")) return LoadState::kPublished;
   if (!secure_staging("") || !secure_staging("_offsets")) return LoadState::kNone;
   return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
+}
+
+// Like status, it secures the staging tables of an unpublished load.
+bool TableLoad::is_published() {
+  lock(staging());
+  const Rows found = sql_.query(R"(
+      SELECT to_regclass($1) IS NOT NULL,
+        EXISTS (SELECT FROM pg_class, aclexplode(relacl) WHERE oid IN (to_regclass($2), to_regclass($3)) AND grantee <> relowner))",
+                                {qualified(staging("_done")), qualified(staging()), qualified(staging("_offsets"))});
+  return found.flag(0, 0) || (found.flag(0, 1) && status("") == LoadState::kPublished);
 }
 
 void TableLoad::check_no_cascade() {
@@ -345,12 +376,12 @@ void TableLoad::alter_column(const Planned& column, const Type& type) {
   } else {
     sql_.query(fmt::format("ALTER TABLE {} ADD {} {}", table, column.quoted, type_name(type)));
   }
-  note_type(target(), column, type);
+  if (const std::string note = type_note(target(), column, type); !note.empty()) sql_.query(note);
 }
 
 LoadedTable TableLoad::open_target() {
   lock(target());
-  sql_.query("BEGIN");
+  sql_.begin();
   if ((load().mode == LoadMode::kReplace || load().mode == LoadMode::kUpsert) && holds(target(), "relkind IN ('r', 'p')"))
     sql_.query(fmt::format("LOCK {} IN SHARE ROW EXCLUSIVE MODE", own_rows(target())));
   LoadedTable table = read(target());
@@ -369,7 +400,7 @@ void TableLoad::prepare_target(const LoadedTable& table, const Plan& plan) {
   }
   if (!table.exists && !load().key.empty())
     sql_.query(fmt::format("ALTER TABLE {} ADD PRIMARY KEY ({})", qualified(target()), list(key_of(plan))));
-  if (is_altered && (table.is_ours || !table.exists)) mark_as_ours();
+  if (is_altered && (table.is_ours || !table.exists)) mark_as_ours(read(target(), /*with_key=*/false));
 }
 
 // An upsert avoids ON CONFLICT, so that it needs neither a unique index nor a value for every required column.
@@ -395,12 +426,12 @@ void TableLoad::copy_rows(const Plan& plan, bool in_order) {
 }
 
 void TableLoad::publish(std::uint64_t rows) {
-  if (status("") == LoadState::kPublished) return;
+  if (is_published()) return;
   try {
     const bool records_files = uses_ledger();
     const LoadedTable table = open_target();
     if (records_files) record_files(table);
-    const LoadedTable staged = read(staging());
+    const LoadedTable staged = read(staging(), /*with_key=*/false);
     const Plan plan = plan_for(table, staged);
     const bool is_copied = table.exists || is_ordered(staged);
     // The offset commits with the rows, so it counts them without a scan, unless the table was left alone between two runs.
@@ -411,12 +442,11 @@ void TableLoad::publish(std::uint64_t rows) {
       prepare_target(table, plan);
       copy_rows(plan, is_ordered(staged));
     } else {
-      sql_.query(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(staging()), quote(target())));
+      sql_.enqueue(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(staging()), quote(target())));
+      mark_as_ours(staged);
       grant_default_privileges(sql_, qualified(target()));
-      mark_as_ours();
     }
-    create_staging("_done", "", /*is_unlogged=*/true);
-    sql_.query("COMMIT");
+    sql_.query(create_tables_to_make_private(sql_, {{qualified(staging("_done")), "()"}}, /*is_unlogged=*/true) + "COMMIT");
   } catch (const SqlError& error) {
     if (is_passing_fault(error)) throw;
     sql::refuse_load(error.what(), error.sqlstate().starts_with("23") ? sql::kBadRowsHint : "");
@@ -424,6 +454,7 @@ void TableLoad::publish(std::uint64_t rows) {
 }
 
 std::string TableLoad::begin_direct() {
+  sql_.set_up(Workload::kLoad);
   try {
     lock(staging());
     const bool records_files = uses_ledger();

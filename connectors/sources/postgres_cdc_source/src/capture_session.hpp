@@ -27,9 +27,7 @@ struct CaptureProgress {
 
 // A connection to the slot's server. The check at the start hands it to the first session.
 struct SlotConnection {
-  SlotConnection(const CdcConfig& config, const Context& context) : sql(config, context), slot(config, context, sql) {
-    sql.set_up(Workload::kLongRead);
-  }
+  SlotConnection(const CdcConfig& config, const Context& context) : sql(config, context, Workload::kLongRead), slot(config, context, sql) {}
 
   Connection sql;
   Slot slot;

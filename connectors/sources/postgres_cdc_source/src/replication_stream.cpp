@@ -23,8 +23,7 @@ constexpr Duration kReplyInterval{5'000};
 
 ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& context, const Connection::Options& server,
                                      std::uint64_t start_lsn)
-    : context_(context), connection_(config, context, Connection::Kind::kReplication, server) {
-  connection_.set_up(Workload::kLongRead);
+    : context_(context), connection_(config, context, Workload::kLongRead, Connection::Kind::kReplication, server) {
   if (holds_unchecked_text(connection_)) connection_.query("SET client_encoding = SQL_ASCII");
   const Duration timeout(connection_.query("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").number(0, 0));
   const Duration interval = std::clamp(timeout / 4, Duration(100), kReplyInterval);

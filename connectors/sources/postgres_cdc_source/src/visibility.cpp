@@ -2,6 +2,8 @@
 #include "visibility.hpp"
 
 #include <algorithm>
+#include <array>
+#include <memory>
 
 namespace sluice::postgres {
 namespace {
@@ -17,17 +19,22 @@ constexpr const char* kDescribeSnapshot = R"(
       CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_insert_lsn() END - '0/0', x, pg_snapshot_xmin(s)
     FROM pg_current_snapshot() s LEFT JOIN pg_snapshot_xip(s) x ON true)";
 
+// The replayed position must be older than the snapshot, so it has a transaction of its own.
+constexpr std::array kBeginStatements{"BEGIN", kReplayedLsn, "COMMIT", kBeginSnapshot, kDescribeSnapshot};
+
 }  // namespace
 
-Visibility Visibility::begin(Connection& sql) {
-  Pipeline pipeline(sql);
-  queue_begin(pipeline);
-  return begun(pipeline.run());
+Visibility Visibility::begin(Connection& sql, const std::function<void()>& work) {
+  const auto results = std::make_shared<std::vector<Rows>>();
+  for (const char* const statement : kBeginStatements)
+    sql.enqueue(statement, {}, [results](const Rows& rows) { results->push_back(rows); });
+  work();
+  sql.settle();
+  return begun(*results);
 }
 
-// The replayed position must be older than the snapshot, so it has a transaction of its own.
 void Visibility::queue_begin(Pipeline& pipeline) {
-  for (const char* const statement : {"BEGIN", kReplayedLsn, "COMMIT", kBeginSnapshot, kDescribeSnapshot}) pipeline.add(statement);
+  for (const char* const statement : kBeginStatements) pipeline.add(statement);
 }
 
 Visibility Visibility::begun(const std::vector<Rows>& results) {

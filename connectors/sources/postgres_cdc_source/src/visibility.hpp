@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "connectors/lib/postgres/connection.hpp"
@@ -20,9 +21,9 @@ struct Transaction {
 // record is sent, for example once a synchronous standby has confirmed it.
 class Visibility {
  public:
-  // Starts a read-only REPEATABLE READ transaction on `sql` and describes its snapshot. On a standby, the snapshot may also see some
-  // transactions that `sees` denies.
-  [[nodiscard]] static Visibility begin(Connection& sql);
+  // Starts a read-only REPEATABLE READ transaction on `sql`, calls `work` and describes the transaction's snapshot. The start travels with
+  // the first query of `work`. On a standby, the snapshot may also see some transactions that `sees` denies.
+  [[nodiscard]] static Visibility begin(Connection& sql, const std::function<void()>& work);
   // The two halves of begin(), for a pipeline that is still empty.
   static void queue_begin(Pipeline& pipeline);
   [[nodiscard]] static Visibility begun(const std::vector<Rows>& results);

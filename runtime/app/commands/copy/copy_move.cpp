@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/copy_move.hpp"
 
+#include <future>
+#include <thread>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -302,11 +305,17 @@ Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
     restore_suspended(/*validates=*/true, warnings);
     return {};
   }
+  // Without a schema, the completion uses only the destination, so the source can describe its tables meanwhile.
+  std::promise<Result<std::vector<std::string>>> left_out;
+  auto listed = left_out.get_future();
+  std::jthread lister;
+  if (!has_schema() && !new_tables_.empty())
+    lister = std::jthread([&](const std::stop_token& stop) { left_out.set_value(open(stop)->list_left_out(new_tables_)); });
   SLUICE_TRY(MoveResult completed, move->complete(endpoints_.tables()));
   SLUICE_CHECK(keep(std::move(completed)));
-  if (has_schema() || new_tables_.empty()) return {};
+  if (!lister.joinable()) return {};
   // The copy is complete, whether or not the source can describe its tables.
-  const Result<std::vector<std::string>> kinds = move->list_left_out(new_tables_);
+  const Result<std::vector<std::string>> kinds = listed.get();
   if (kinds && kinds->empty()) return {};
   const std::vector<std::string> named = kinds.value_or(std::vector<std::string>{"any indexes, constraints, defaults and other objects"});
   result_.json["left_out"] = json::value_from(named);

@@ -88,8 +88,8 @@ std::string all_tables_hint(std::string_view statement) {
 }  // namespace
 
 Observation Catalog::observe(const CdcState& state) {
-  Visibility visibility = Visibility::begin(sql_);
-  Observation seen = describe(state);
+  Observation seen;
+  Visibility visibility = Visibility::begin(sql_, [&] { seen = describe(state); });
   sql_.query("COMMIT");
   seen.visibility = std::move(visibility);
   return seen;

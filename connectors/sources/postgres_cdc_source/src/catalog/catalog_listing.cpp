@@ -52,21 +52,20 @@ std::string oid_array(const std::vector<Oid>& oids) {
   return fmt::format("{{{}}}", fmt::join(oids, ","));
 }
 
-// Returns the publication and the tables.
+// Returns the publication and the tables, in one round trip with the queued commands.
 std::vector<Rows> query_listing(Connection& sql, const std::string& publication_name) {
-  Pipeline pipeline(sql);
-  pipeline.add(
+  const auto publication = sql.later(
       "SELECT oid, puballtables, to_jsonb(p) -> 'pubviaroot' = 'true', pubinsert AND pubupdate AND pubdelete AND pubtruncate, "
       "  to_jsonb(p) ->> 'pubgencols' = 's', oid || '/' || xmin, obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE') "
       "FROM pg_publication p WHERE pubname = $1",
       {publication_name});
   const bool recent = PQserverVersion(sql.get()) >= kSchemaPublicationsVersion;
   const char* const schema_entry = recent ? "(SELECT oid FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = n.oid)" : "NULL";
-  pipeline.add(
+  const Rows tables = sql.query(
       fmt::format(fmt::runtime(kListTables), fmt::arg("schema_entry", schema_entry), fmt::arg("column_list", recent ? "r.prattrs" : "NULL"),
                   fmt::arg("row_filter", recent ? "r.prqual IS NOT NULL" : "false")),
       {publication_name});
-  return pipeline.run();
+  return {*publication, tables};
 }
 
 }  // namespace

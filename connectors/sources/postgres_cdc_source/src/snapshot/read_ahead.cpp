@@ -76,8 +76,7 @@ bool ReadAhead::await_task(const std::stop_token& stop) {
 bool ReadAhead::connect_and_read(const std::stop_token& stop) {
   Task* task = nullptr;
   try {
-    Connection sql(config_, context_, Connection::Kind::kSql, server_, stop);
-    sql.set_up(Workload::kLongRead);
+    Connection sql(config_, context_, Workload::kLongRead, Connection::Kind::kSql, server_, stop);
     sql.query(fmt::format("{}; SET TRANSACTION SNAPSHOT {}; SET LOCAL lock_timeout = '100ms'{}", kBeginSnapshot, string_literal(snapshot_),
                           holds_unchecked_text(sql) ? "; SET LOCAL client_encoding = SQL_ASCII" : ""));
     while ((task = claim(stop)) != nullptr) {

@@ -33,30 +33,24 @@ bool needs_new_snapshot(const SqlError& error) {
 
 }  // namespace
 
-ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context) : config_(config), context_(context), sql_(config, context) {
-  sql_.set_up(Workload::kLongRead);
-  const Rows facts = sql_.query(R"(
+ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context)
+    : config_(config), context_(context), sql_(config, context, Workload::kLongRead) {
+  Pipeline pipeline(sql_);
+  pipeline.add(R"(
       SELECT system_identifier || '/' || current_database(),
         current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::bigint / 2
       FROM pg_control_system())");
-  origin_ = facts.text(0, 0);
-  locks_max_ = facts.number(0, 1);
-  position_ = read_position();
-}
-
-// Aurora refuses these functions on a replica, and without logical replication.
-std::int64_t ReadOnlyView::read_position() {
-  try {
-    return static_cast<std::int64_t>(
-        sql_.query("SELECT coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0', 0)")
-            .number(0, 0));
-  } catch (const SqlError&) {
-    return 0;
-  }
+  pipeline.add("SELECT coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0', 0)");
+  const std::vector<Rows> facts = pipeline.run_each();
+  facts[0].check();
+  origin_ = facts[0].text(0, 0);
+  locks_max_ = facts[0].number(0, 1);
+  // Aurora refuses these functions on a replica, and without logical replication.
+  position_ = facts[1].status() == PGRES_TUPLES_OK ? static_cast<std::int64_t>(facts[1].number(0, 0)) : 0;
 }
 
 ReadOnlyView::Listing ReadOnlyView::list() {
-  sql_.query(kBeginSnapshot);
+  sql_.enqueue(kBeginSnapshot);
   Listing listing = describe();
   // A savepoint cannot export its snapshot, so a refusal would end the transaction that reads the tables.
   exports_snapshot_ = config_.jobs > 1 && tables_.size() > 1;

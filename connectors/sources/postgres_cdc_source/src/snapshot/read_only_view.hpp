@@ -23,7 +23,6 @@ class ReadOnlyView final : public cdc::SnapshotView {
   [[nodiscard]] bool next(Tuple& row) override;
 
  private:
-  [[nodiscard]] std::int64_t read_position();
   [[nodiscard]] Listing describe();
   void add_query(QueryRead query, Listing& listing);
   [[nodiscard]] bool next_of_query(Tuple& row);
