@@ -10,9 +10,9 @@ endfunction()
 
 mysql_cdc_tests(mariadb kills_test random_migrations stream_test tables_test values_test access_test columns_test health_test
                 stock_test routine_test percona_test random_cascades verify_test cutover_test snapshot_only_test snapshot_blocks_test
-                stages_test managed_test)
+                stages_test managed_test chunks_test)
 mysql_cdc_tests(8.4 kills_test stream_test reported_test access_test columns_test health_test stock_test routine_test cascades_test verify_test
-                cutover_test snapshot_only_test stages_test managed_test exactness_test)
+                cutover_test snapshot_only_test stages_test managed_test exactness_test chunks_test)
 mysql_cdc_tests(5.7 old_server_test)
 mysql_cdc_tests(9 random_migrations tables_test values_test)
 # MySQL's default settings: no GTIDs, and no column names in the log.

@@ -178,10 +178,14 @@ Charset& Server::charset_named(const std::string& name) {
   return charset(collations_[name]);
 }
 
+const char* Server::log_status_statement() const {
+  return is_mariadb() || variable("version").starts_with("8.0.") ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS";
+}
+
 // File, Position, Binlog_Do_DB, Binlog_Ignore_DB
 std::vector<std::string> Server::log_status() {
   try {
-    return sql_->query(is_mariadb() || variable("version").starts_with("8.0.") ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS").at(0);
+    return sql_->query(log_status_statement()).at(0);
   } catch (const mysql::ServerError& error) {
     if (error.number() != ER_SPECIFIC_ACCESS_DENIED_ERROR) throw;
     throw_missing_grant();

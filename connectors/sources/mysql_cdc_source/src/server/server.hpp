@@ -66,6 +66,8 @@ class Server {
 
   // Every visible transaction is logged before it.
   [[nodiscard]] Location log_end();
+  // Returns one row that starts with the file and the offset of log_end.
+  [[nodiscard]] const char* log_status_statement() const;
   [[nodiscard]] Bookmark end_of_log();
   [[nodiscard]] GtidSet visible_gtids();
   // A transaction is sent before it is visible, for example while it waits for a semi-synchronous replica.

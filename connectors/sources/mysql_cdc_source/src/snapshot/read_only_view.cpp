@@ -8,6 +8,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/cdc/chunk_size.hpp"
 #include "connectors/lib/mysql/read_ahead.hpp"
 #include "event_writer.hpp"
 #include "status.hpp"
@@ -175,11 +176,17 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
 void ReadOnlyView::open(const Key& after) {
   if (prepared_) return with_query_errors([&] { prepared_->execute(); });
   chunk_rows_ = 0;
+  next_chunks_.clear();
   const bool is_whole = after.empty() && is_small(*table_);
   reads_chunks_ = !is_whole && !table_->key_index.empty();
   if (is_whole) return open_small();
-  server_.sql().open_cursor(table_->key_index.empty() ? query().all_rows()
-                                                      : query().rows_after(after, static_cast<std::size_t>(settings_.snapshot_chunk_rows)));
+  if (!reads_chunks_) return server_.sql().open_cursor(query().all_rows());
+  // A statement that waits for this reader keeps its table lock, which only InnoDB's writers ignore.
+  const bool reads_ahead = table_->is_innodb && settings_.snapshot_rows_per_second == 0;
+  const auto rows = static_cast<std::size_t>(settings_.snapshot_chunk_rows);
+  const mysql::Statements selects = query().chunks_after(after, reads_ahead ? cdc::ChunkSize::kRequestChunksMax : 1, rows, rows);
+  server_.sql().open_cursors(selects);
+  next_chunks_.assign(selects.begin() + 1, selects.end());
 }
 
 // A wrong estimate does no harm, because the rows are streamed, and InnoDB's readers block no writer.
@@ -211,9 +218,15 @@ bool ReadOnlyView::next(cdc::Tuple& row) {
     return true;
   }
   Connection::Values values = server_.sql().next_row();
-  if (values.empty() && reads_chunks_ && chunk_rows_ == settings_.snapshot_chunk_rows) {
-    row_.read(row);
-    open(layout_.key_values(row));
+  while (values.empty() && reads_chunks_ && (!next_chunks_.empty() || chunk_rows_ == settings_.snapshot_chunk_rows)) {
+    if (next_chunks_.empty()) {
+      row_.read(row);
+      open(layout_.key_values(row));
+    } else {
+      server_.sql().open_cursor(next_chunks_.front());
+      next_chunks_.pop_front();
+      chunk_rows_ = 0;
+    }
     values = server_.sql().next_row();
   }
   if (values.empty()) return false;

@@ -47,6 +47,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   Definitions::Pointer table_;
   std::set<std::size_t> unread_;  // the tables that the reader has yet to select, by index
   bool reads_chunks_ = false;
+  std::deque<std::string> next_chunks_;    // statements that were sent with the open one
   std::map<std::size_t, Query> queries_;   // by index in the last listing
   std::optional<PreparedQuery> prepared_;  // if the current table is one of them
   mysql_cdc::Layout layout_;

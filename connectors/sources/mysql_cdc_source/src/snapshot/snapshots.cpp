@@ -6,13 +6,10 @@
 
 #include "connectors/lib/cdc/snapshot_reason.hpp"
 #include "connectors/lib/net/waiting.hpp"
-#include "snapshot/table_query.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
 
-constexpr std::size_t kChunkBytesAim = 2U << 20U;
-constexpr std::size_t kChunkBytesMax = 6U << 20U;
 constexpr std::size_t kOverlaidBytesMax = 32U << 20U;
 constexpr std::size_t kKeysPerChunk = 100;
 constexpr std::uint64_t kOneReadRowsMax = 1'000'000;  // the stream pauses for them
@@ -121,10 +118,11 @@ bool Snapshots::step(Location location) {
     fail(error.outcome());
     return true;
   }
-  if (!is_whole) send_chunk(*read_);
+  const bool has_more = !is_whole && send_part(*read_);
   history_[read_->table->name].failures = 0;
+  if (!read_->parts.empty()) return true;
   history_[read_->table->name].needs_lock = read_->saw_cascade;
-  if (read_->kind != Read::Kind::kKeys && read_->last.empty()) finish(*read_);
+  if (read_->kind != Read::Kind::kKeys && !has_more) finish(*read_);
   read_.reset();
   return true;
 }
@@ -188,36 +186,64 @@ bool Snapshots::lock_chunk(Read& read) {
 void Snapshots::read_chunk(Read& read) {
   const auto known = state_.table(read.table->name);
   const TableQuery query(*sql_, *read.table, read.layout);
-  std::size_t& chunk_rows = history_[known->name].chunk_rows;
+  History& history = history_[known->name];
   const auto allowed = static_cast<std::size_t>(throttle_.limit(parts_.settings.snapshot_chunk_rows));
-  const std::size_t limit = std::min({chunk_rows, allowed, read.locked ? history_[known->name].locked_rows : allowed});
+  const std::size_t limit = history.size.rows(read.locked ? std::min(allowed, history.locked_rows) : allowed);
+  const std::size_t chunks = read.locked || parts_.settings.snapshot_rows_per_second != 0 ? 1 : history.size.chunks(limit);
   if (read.kind == Read::Kind::kKeys) read.keys = std::min(kKeysPerChunk, known->keys.size());
-  // The extra row tells whether the table ends with this chunk.
-  std::string select =
-      read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit + 1);
-  if (read.locked) select += sql_->is_mariadb() ? " LOCK IN SHARE MODE NOWAIT" : " FOR SHARE NOWAIT";
-  sql_->open_cursor(select);
+  // The extra row tells whether the table ends with the last chunk.
+  mysql::Statements statements = read.keys > 0 ? mysql::Statements{query.rows_with(std::span(known->keys).first(read.keys))}
+                                               : query.chunks_after(known->cursor, chunks, limit, limit + 1);
+  if (read.locked) statements.back() += sql_->is_mariadb() ? " LOCK IN SHARE MODE NOWAIT" : " FOR SHARE NOWAIT";
+  const std::size_t selects = statements.size();
+  statements.emplace_back(parts_.server.log_status_statement());
+  sql_->open_cursors(statements);
+  bool is_complete = true;
+  for (std::size_t i = 0; is_complete && i < selects; ++i) {
+    if (i > 0) sql_->open_cursor(statements[i]);
+    is_complete = read_part(read, query, read.keys > 0 ? SIZE_MAX : limit, /*is_last=*/i + 1 == selects);
+  }
+  read.bytes_read = read.chunk.bytes();
+  if (!is_complete && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
+  read.horizon = is_complete ? read_horizon() : parts_.server.log_end();
+  throttle_.count(std::ssize(read.chunk.rows()), parts_.context.monotonic_ns());
+  if (!is_complete) sql_.reset();
+  if (!read.parts.back().cursor.empty()) history.size.observe(read.chunk.rows().size(), read.chunk.bytes());
+  // Consumers forget the changes so far, and the read has seen them all.
+  if (known->step == Step::kWaiting) begin(read);
+}
+
+bool Snapshots::read_part(Read& read, const TableQuery& query, std::size_t limit, bool is_last) {
   Row row;
+  std::size_t count = 0;
   Connection::Values values = sql_->next_row();
-  const auto is_full = [&] { return read.keys == 0 && read.chunk.rows().size() == limit; };
-  for (; !values.empty() && !is_full() && read.chunk.bytes() < kChunkBytesMax; values = sql_->next_row()) {
+  for (; !values.empty() && count < limit && read.chunk.bytes() < cdc::ChunkSize::kRequestBytesMax; values = sql_->next_row(), ++count) {
     query.convert(values, row);
     read.chunk.add(row);
   }
-  read.bytes_read = read.chunk.bytes();
   const bool has_more = !values.empty();
-  const bool cut_short = has_more && !(is_full() && sql_->next_row().empty());
-  if (cut_short && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
-  read.horizon = parts_.server.log_end();
-  throttle_.count(std::ssize(read.chunk.rows()), parts_.context.monotonic_ns());
-  if (cut_short) sql_.reset();
-  if (cdc::Tuple last; has_more) {
+  // An empty query adds no part, so that the table's last row is in its last part.
+  if (cdc::Tuple last; count > 0) {
     row.read(last);
-    read.last = read.layout.key_values(last);
-    chunk_rows = std::max<std::size_t>(1, kChunkBytesAim * read.chunk.rows().size() / read.chunk.bytes());
+    read.parts.push_back({.end = read.chunk.rows().size(), .cursor = read.layout.key_values(last)});
   }
-  // Consumers forget the changes so far, and the read has seen them all.
-  if (known->step == Step::kWaiting) begin(read);
+  if (has_more) return is_last && count == limit && sql_->next_row().empty();
+  if (is_last) (read.parts.empty() ? read.parts.emplace_back() : read.parts.back()).cursor.clear();
+  return true;
+}
+
+// The main connection explains a failure better.
+Location Snapshots::read_horizon() {
+  std::optional<Location> end;
+  try {
+    sql_->stream(parts_.server.log_status_statement(), [&](Connection::Values values) {
+      const auto offset = values.size() > 1 ? parse_number(values[1].value_or("")) : std::nullopt;
+      if (offset) end = Location::of(values[0].value_or(""), *offset);
+    });
+  } catch (const mysql::ServerError&) {
+    end.reset();
+  }
+  return end ? *end : parts_.server.log_end();
 }
 
 std::unique_ptr<Connection> Snapshots::lock_table(const TableName& table) {
@@ -305,7 +331,9 @@ void Snapshots::begin(Read& read) {
   events_.truncate(read.layout, stamp, /*begins_snapshot=*/true);
 }
 
-void Snapshots::send_chunk(Read& read) {
+bool Snapshots::send_part(Read& read) {
+  const Part part = std::move(read.parts.front());
+  read.parts.pop_front();
   const auto known = state_.table(read.table->name);
   cdc::Tuple values(read.layout.columns.size());
   // Deletes come first, because a key can equal another that is spelled differently.
@@ -315,9 +343,12 @@ void Snapshots::send_chunk(Read& read) {
       values[read.layout.key[i]] = {.kind = cdc::Cell::Kind::kText, .text = key.at(i)};
     events_.absent_row(read.layout, values);
   }
-  const bool ends_table = read.keys == 0 && read.last.empty();
-  auto rows_left = std::ranges::count_if(read.chunk.rows(), [](const std::optional<Row>& row) { return row.has_value(); });
-  for (const std::optional<Row>& row : read.chunk.rows()) {
+  const bool ends_table = read.keys == 0 && part.cursor.empty();
+  // A change can add rows to a read of keys.
+  const std::size_t end = read.keys > 0 ? read.chunk.rows().size() : part.end;
+  const auto rows = std::span(read.chunk.rows()).first(end).subspan(std::exchange(read.sent, end));
+  auto rows_left = std::ranges::count_if(rows, [](const std::optional<Row>& row) { return row.has_value(); });
+  for (const std::optional<Row>& row : rows) {
     if (!row) continue;
     row->read(values);
     tracker_.keys().observe(read.layout, values);
@@ -326,9 +357,10 @@ void Snapshots::send_chunk(Read& read) {
   events_.end_rows();
   state_.update(known->name, [&](TableState& t) {
     t.keys.erase(t.keys.begin(), t.keys.begin() + static_cast<std::ptrdiff_t>(read.keys));
-    t.cursor = read.last;
-    if (read.keys == 0) t.rows += std::ssize(read.chunk.rows());
+    t.cursor = part.cursor;
+    if (read.keys == 0) t.rows += std::ssize(rows);
   });
+  return !part.cursor.empty();
 }
 
 bool Snapshots::send_block(Read& read) {
@@ -346,7 +378,8 @@ bool Snapshots::send_block(Read& read) {
   Row row;
   cdc::Tuple values;
   std::int64_t count = 0;
-  for (std::size_t bytes = 0; read.has_next && bytes < kChunkBytesAim && count < parts_.settings.snapshot_chunk_rows; ++count) {
+  for (std::size_t bytes = 0; read.has_next && bytes < cdc::ChunkSize::kChunkBytesAim && count < parts_.settings.snapshot_chunk_rows;
+       ++count) {
     std::swap(row, read.next);
     read_next();
     bytes += row.bytes();

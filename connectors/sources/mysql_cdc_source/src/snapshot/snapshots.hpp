@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <deque>
+
+#include "connectors/lib/cdc/chunk_size.hpp"
 #include "connectors/lib/cdc/throttle.hpp"
 #include "snapshot/chunk.hpp"
+#include "snapshot/table_query.hpp"
 #include "tables/table_tracker.hpp"
 
 namespace sluice::mysql_cdc {
@@ -10,7 +14,8 @@ namespace sluice::mysql_cdc {
 // Sends the rows of tables between the transactions of the stream, so that each row is exact at its place.
 //
 // A read starts once the server has committed everything that was streamed. Its rows are sent when the stream has passed the end that the
-// log had after the read. A table without a usable key is read in one statement, and the stream pauses while its rows are sent.
+// log had after the read. A read can have the queries of several chunks, which are sent one by one. A table without a usable key is read in
+// one statement, and the stream pauses while its rows are sent.
 //
 // Nothing tells which rows of a chunk a cascade has changed, or whether the read has seen it. Such a chunk is read again under shared row
 // locks, which make it exact at the end of the log.
@@ -45,6 +50,11 @@ class Snapshots {
  private:
   static constexpr std::size_t kLockedRowsMax = 1'000;
 
+  // The rows of one query.
+  struct Part {
+    std::size_t end = 0;  // in Read::chunk
+    Key cursor = {};      // after them; empty at the end of the table
+  };
   struct Read {
     enum class Kind : std::uint8_t { kRange, kKeys, kWhole };
 
@@ -55,9 +65,10 @@ class Snapshots {
     Location horizon = {};
     Chunk chunk = Chunk();
     std::size_t bytes_read = 0;
-    Key last = {};         // kRange: empty if the range reaches the end of the table
-    std::size_t keys = 0;  // kKeys: how many of the table's queued keys it covers
-    bool exact = false;    // it sees every change of the table before the horizon
+    std::deque<Part> parts = {};  // that are not sent yet
+    std::size_t sent = 0;         // rows of `chunk`
+    std::size_t keys = 0;         // kKeys: how many of the table's queued keys it covers
+    bool exact = false;           // it sees every change of the table before the horizon
     bool locked = false;
     bool saw_cascade = false;
     bool sending = false;  // kWhole
@@ -68,7 +79,7 @@ class Snapshots {
     Outcome failure = {};
     int failures = 0;
     std::uint64_t retry_at_ns = 0;
-    std::size_t chunk_rows = 256;
+    cdc::ChunkSize size{256};
     std::size_t locked_rows = kLockedRowsMax;
     bool needs_lock = false;
     bool prefers_one_read = false;
@@ -89,11 +100,16 @@ class Snapshots {
   // Returns false if another transaction has locked one of the rows.
   [[nodiscard]] bool lock_chunk(Read& read);
   void read_chunk(Read& read);
+  // Adds the rows of the open query as a part. Returns false if it has left rows unread, which makes the connection unusable.
+  [[nodiscard]] bool read_part(Read& read, const TableQuery& query, std::size_t limit, bool is_last);
+  // Reads the result of Server::log_status_statement.
+  [[nodiscard]] Location read_horizon();
   // Returns a connection that keeps writers away from the table until it is closed.
   [[nodiscard]] std::unique_ptr<Connection> lock_table(const TableName& table);
   void open_whole(Read& read);
   void begin(Read& read);
-  void send_chunk(Read& read);
+  // Sends the next part. Returns whether the table has more rows.
+  [[nodiscard]] bool send_part(Read& read);
   // Returns whether the table has more rows.
   [[nodiscard]] bool send_block(Read& read);
   void finish(Read& read);

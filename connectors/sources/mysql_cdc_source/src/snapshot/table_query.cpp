@@ -77,6 +77,22 @@ std::string TableQuery::rows_after(const Key& key, std::size_t count) const {
                      key.empty() ? "TRUE" : alternatives, order, count);
 }
 
+// The key is unique, so `count` consecutive integers have at most `count` rows. The last statement crosses any gap.
+mysql::Statements TableQuery::chunks_after(Key key, std::size_t chunks, std::size_t count, std::size_t last_count) const {
+  const Column& column = layout_.columns[layout_.key.at(0)];
+  const bool is_integer = layout_.key.size() == 1 && key.size() == 1 && column.type == Type::kInteger && !table_.descending[0];
+  std::optional<std::int64_t> start = is_integer ? parse_number<std::int64_t>(key[0]) : std::nullopt;
+  const auto width = static_cast<std::int64_t>(count);
+  mysql::Statements selects;
+  for (; start && *start <= INT64_MAX - width && selects.size() + 1 < chunks; *start += width) {
+    key[0] = std::to_string(*start + width);
+    selects.push_back(fmt::format("{0} FORCE INDEX ({1}) WHERE {2} > {3} AND {2} <= {4} ORDER BY {2}", all_rows(),
+                                  quote_name(table_.key_index), quote_name(column.name), *start, key[0]));
+  }
+  selects.push_back(rows_after(key, last_count));
+  return selects;
+}
+
 std::string TableQuery::rows_with(std::span<const Key> keys) const {
   std::string alternatives;
   for (const Key& key : keys) {

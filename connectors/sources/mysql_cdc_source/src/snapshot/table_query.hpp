@@ -14,8 +14,11 @@ class TableQuery {
   TableQuery(const Connection& sql, const Definition& table, const Layout& layout) : sql_(sql), table_(table), layout_(layout) {}
 
   [[nodiscard]] std::string all_rows() const;
-  // These two need Definition::key_index. An empty key is the start of the table.
+  // These three need Definition::key_index. An empty key is the start of the table.
   [[nodiscard]] std::string rows_after(const Key& key, std::size_t count) const;
+  // Up to `chunks` statements for consecutive rows. The last is rows_after with `last_count`, and each other one has at most `count` rows.
+  // Only an ascending integer key gets several, because the others do not tell where a chunk ends before it is read.
+  [[nodiscard]] mysql::Statements chunks_after(Key key, std::size_t chunks, std::size_t count, std::size_t last_count) const;
   [[nodiscard]] std::string rows_with(std::span<const Key> keys) const;
 
   void convert(Connection::Values values, Row& row) const;

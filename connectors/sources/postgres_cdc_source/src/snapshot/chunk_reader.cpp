@@ -7,13 +7,14 @@
 #include <fmt/format.h>
 
 #include "catalog/catalog.hpp"
+#include "connectors/lib/cdc/chunk_size.hpp"
 #include "connectors/lib/cdc/value_form.hpp"
 #include "snapshot/table_select.hpp"
 
 namespace sluice::postgres {
 namespace {
 
-constexpr std::size_t kRangeBytesMax = 6U << 20U;
+constexpr std::size_t kRangeBytesMax = cdc::ChunkSize::kRequestBytesMax;
 constexpr std::size_t kBlockBytes = 1U << 20U;
 constexpr std::size_t kSampleRows = 128;
 constexpr std::size_t kQueuedBlocksMax = 3;
@@ -29,26 +30,35 @@ class ChunkQuery {
   // Returns false if the connection is left in the middle of a result.
   bool run() {
     Visibility visibility = begin();
-    std::string condition;
-    Key last;
     std::vector<Key> normal_keys;
-    if (chunk_.kind == Chunk::Kind::kRange) condition += range(last);
-    if (chunk_.kind == Chunk::Kind::kKeys) condition += listed_keys(normal_keys);
+    std::vector<std::string> conditions(1);
+    if (chunk_.kind == Chunk::Kind::kRange) conditions = ranges();
+    if (chunk_.kind == Chunk::Kind::kKeys) conditions = {listed_keys(normal_keys)};
     {
       const std::scoped_lock lock(chunk_.mutex);
       chunk_.visibility = std::move(visibility);
-      chunk_.last = std::move(last);
+      chunk_.last = ends_.back();
       chunk_.key_types = select_.key_types();
       chunk_.normal_keys = std::move(normal_keys);
     }
-    const bool in_key_order = chunk_.kind == Chunk::Kind::kRange;
-    TableSelect::Copy copy = select_.copy(condition, in_key_order, chunk_.allows_typed_cells);
-    sql_.query(copy.statement + "; COMMIT");
-    return read_rows(std::move(copy.binary));
+    std::string script;
+    std::vector<std::optional<BinaryRows>> decoders;
+    for (const std::string& condition : conditions) {
+      TableSelect::Copy copy = select_.copy(condition, /*in_key_order=*/chunk_.kind == Chunk::Kind::kRange, chunk_.allows_typed_cells);
+      script.append(copy.statement).append("; ");
+      decoders.push_back(std::move(copy.binary));
+    }
+    sql_.forget_reads();
+    sql_.send(script + "COMMIT");
+    for (std::size_t i = 0; i < decoders.size(); ++i) {
+      sql_.finish();
+      if (!read_rows(decoders[i], ends_[i], /*is_last=*/i + 1 == decoders.size())) return false;
+    }
+    return true;
   }
 
  private:
-  // Starts the transaction and locks the table. The same round trip finds the end of a range, if the key's types are known.
+  // Starts the transaction and locks the table. The same round trip finds the ends of the ranges, if the key's types are known.
   Visibility begin() {
     const std::optional<Visibility> exact = begin_at_slot();
     Pipeline pipeline(sql_);
@@ -57,14 +67,14 @@ class ChunkQuery {
     const bool guesses_end = chunk_.kind == Chunk::Kind::kRange && (chunk_.after.empty() || !chunk_.expected_key_types.empty());
     if (guesses_end) {
       select_.expect_key_types(chunk_.expected_key_types);
-      pipeline.add(range_end_query());
+      pipeline.add(select_.range_ends(chunk_.after, chunk_.rows_max, chunk_.ranges));
     }
     const std::vector<Rows> results = pipeline.run_unchecked();
     // If a migration has broken the last query, check_lock has the better error.
     for (const Rows& result : std::span(results).first(results.size() - (guesses_end ? 1 : 0))) result.check();
     select_.check_lock(results);
     results.back().check();  // if a key's type was renamed, the table resumes without the expected types
-    if (guesses_end && (chunk_.after.empty() || select_.key_types() == chunk_.expected_key_types)) range_end_ = results.back();
+    if (guesses_end && (chunk_.after.empty() || select_.key_types() == chunk_.expected_key_types)) found_ends_ = results.back();
     return exact ? *exact : Visibility::begun(results);
   }
 
@@ -85,19 +95,18 @@ class ChunkQuery {
     return key;
   }
 
-  [[nodiscard]] std::string range_end_query() const {
-    return fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 2", select_.key_list(), select_.from(),
-                       select_.after(chunk_.after), chunk_.rows_max - 1);
-  }
-
-  // The end of the range comes from the index first, so that another connection can start on the next range.
-  // A range ends before the table does only if a row follows, so that the table's last row is in its last chunk.
-  std::string range(Key& last) {
-    std::string condition = select_.after(chunk_.after);
-    const Rows end = range_end_ ? range_end_ : sql_.query(range_end_query());
-    if (end.size() < 2) return condition;
-    last = key_at(end, 0);
-    return condition + fmt::format(" AND ({}) <= {}", select_.key_list(), select_.key_value(last));
+  // Returns the condition of each range. The ends come from the index first, so that another connection can start on the next chunk.
+  // A range ends before the table does only if a row follows, so that the table's last row is in its last range.
+  std::vector<std::string> ranges() {
+    const Rows found = found_ends_ ? found_ends_ : sql_.query(select_.range_ends(chunk_.after, chunk_.rows_max, chunk_.ranges));
+    ends_.clear();
+    for (int i = 0; i < found.size(); ++i) ends_.push_back(key_at(found, i));
+    if (ends_.size() < chunk_.ranges) ends_.emplace_back();
+    std::vector<std::string> conditions;
+    conditions.reserve(ends_.size());
+    const Key* start = &chunk_.after;
+    for (const Key& end : ends_) conditions.push_back(select_.after(*std::exchange(start, &end)) + select_.up_to(end));
+    return conditions;
   }
 
   std::string listed_keys(std::vector<Key>& normal_keys) {
@@ -108,17 +117,19 @@ class ChunkQuery {
     return fmt::format(" AND ({}) IN (VALUES {})", select_.key_list(), values);
   }
 
-  bool read_rows(std::optional<BinaryRows> binary) {
+  // Reads one COPY.
+  bool read_rows(std::optional<BinaryRows>& binary, const Key& end, bool is_last) {
     RowBlock block;
     Tuple tuple;
-    while (const auto line = sql_.next_copy_row()) {
+    while (const auto line = sql_.next_copy_row(is_last)) {
       if (binary && !binary->decode(*line, tuple)) continue;
       // A full block ends only when another row arrives, so the last block is not empty.
-      if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
+      if (chunk_.kind == Chunk::Kind::kRange && block.size() > 0 && bytes_read_ + block.bytes() >= kRangeBytesMax) {
         block.read(block.size() - 1, tuple);
         const std::scoped_lock lock(chunk_.mutex);
         chunk_.last = key_of(tuple, key_);
         chunk_.cut_short = chunk_.done = true;
+        chunk_.block_ends.push_back(chunk_.last);
         chunk_.blocks.push_back(std::move(block));
         return false;
       }
@@ -134,9 +145,11 @@ class ChunkQuery {
         throw ConnectorError("postgres.snapshot", "the rows are too large to read together");
       }
     }
+    bytes_read_ += block.bytes();
     const std::scoped_lock lock(chunk_.mutex);
     chunk_.blocks.push_back(std::move(block));
-    chunk_.done = true;
+    chunk_.block_ends.push_back(end);
+    chunk_.done = is_last;
     return true;
   }
 
@@ -148,7 +161,9 @@ class ChunkQuery {
   const std::stop_token& stop_;
   const std::vector<std::size_t> key_ = key_positions(table_);
   TableSelect select_{table_};
-  Rows range_end_;  // if begin has found it
+  Rows found_ends_;               // if begin has found them
+  std::vector<Key> ends_{Key()};  // of each COPY; empty for the end of the table
+  std::size_t bytes_read_ = 0;    // by the earlier ones
 };
 
 }  // namespace
@@ -198,8 +213,8 @@ void ChunkReaders::serve(const std::stop_token& stop) {
     if (const std::scoped_lock chunk_lock(chunk->mutex); chunk->abandoned) continue;
     try {
       if (!sql) {
-        sql.emplace(login_config(), context_, Connection::Kind::kSql, server_, stop).set_timeout(config_.timeout);
-        sql->set_up(Workload::kSnapshotChunks);
+        sql.emplace(login_config(), context_, Workload::kSnapshotChunks, Connection::Kind::kSql, server_, stop)
+            .set_timeout(config_.timeout);
         if (holds_unchecked_text(*sql)) sql->query("SET client_encoding = SQL_ASCII");
       }
       if (!ChunkQuery(config_, context_, *sql, *chunk, stop).run()) sql.reset();

@@ -16,7 +16,7 @@ namespace sluice::postgres {
 // One read of a table, in a transaction of its own. A reader thread fills it while the connector's thread consumes it.
 struct Chunk {
   enum class Kind : std::uint8_t {
-    kRange,  // up to `rows_max` rows after the key `after`
+    kRange,  // up to `ranges` times `rows_max` rows after the key `after`, with a query and a block for each range
     kKeys,
     kTable,  // all rows of a table without a key, in several blocks
   };
@@ -25,18 +25,20 @@ struct Chunk {
   Key after;                                    // empty at the start of the table
   std::vector<std::string> expected_key_types;  // those of an earlier chunk, if there was one
   std::size_t rows_max = 0;
+  std::size_t ranges = 1;
   std::vector<Key> keys;
   bool allows_typed_cells = false;
 
   std::mutex mutex;  // guards the rest
   std::condition_variable_any consumed;
   std::optional<Visibility> visibility;  // set together with `last` and `key_types`
-  Key last;                              // the range's last key; empty if it reaches the end of the table
+  Key last;                              // the last range's last key; empty if it reaches the end of the table
   std::vector<std::string> key_types;
   bool cut_short = false;        // the rows were too large, so `last` has moved back
   std::vector<Key> normal_keys;  // `keys` as the server writes them
   std::deque<RowBlock> blocks;
-  bool done = false;
+  std::deque<Key> block_ends;  // kRange: the table's cursor after each block
+  bool done = false;           // set together with the last block
   std::optional<Outcome> error;
   bool abandoned = false;
 

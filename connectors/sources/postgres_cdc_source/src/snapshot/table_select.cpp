@@ -68,6 +68,30 @@ std::string TableSelect::after(const Key& key) const {
   return key.empty() ? "" : fmt::format(" AND ({}) > {}", key_list_, key_value(key));
 }
 
+std::string TableSelect::up_to(const Key& key) const {
+  return key.empty() ? "" : fmt::format(" AND ({}) <= {}", key_list_, key_value(key));
+}
+
+// Each step continues in the index where the last one ended. The alias keeps a table's name from hiding `ends`.
+std::string TableSelect::range_ends(const Key& key, std::size_t rows, std::size_t count) const {
+  std::string names;
+  std::string end;
+  for (std::size_t i = 0; i < key_.size(); ++i) {
+    append_item(names, fmt::format("k{}", i));
+    append_item(end, fmt::format("ends.k{}", i));
+  }
+  return fmt::format(R"(
+      WITH RECURSIVE ends(place, {names}) AS (
+        SELECT 1, e.* FROM (SELECT {key} FROM {from} t WHERE true{after} ORDER BY {key} OFFSET {skip} LIMIT 1) e
+        UNION ALL
+        SELECT ends.place + 1, e.* FROM ends, LATERAL (SELECT {key} FROM {from} t WHERE ({key}) > ({end}) ORDER BY {key} OFFSET {skip} LIMIT 1) e
+        WHERE ends.place < {count})
+      SELECT {end} FROM ends
+      WHERE (SELECT true FROM (SELECT {key} FROM {from} t WHERE ({key}) > ({end}) ORDER BY {key} LIMIT 1) e) ORDER BY ends.place)",
+                     fmt::arg("names", names), fmt::arg("end", end), fmt::arg("key", key_list_), fmt::arg("from", from_),
+                     fmt::arg("after", after(key)), fmt::arg("skip", rows - 1), fmt::arg("count", count));
+}
+
 std::string TableSelect::key_value(const Key& key) const {
   std::string list;
   for (std::size_t i = 0; i < key_.size(); ++i) append_item(list, fmt::format("{}::{}", string_literal(key.at(i)), key_types_[i]));

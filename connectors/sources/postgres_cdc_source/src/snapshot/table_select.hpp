@@ -25,12 +25,16 @@ class TableSelect {
   void queue_lock(Pipeline& pipeline, const Connection& sql, const std::string& publication);
   // Takes the pipeline's results, which the functions below need. Throws ConnectorError if the table has changed since the snapshot.
   void check_lock(const std::vector<Rows>& results);
-  // Lets key_value and after work before check_lock, which replaces these types.
+  // Lets key_value, after and range_ends work before check_lock, which replaces these types.
   void expect_key_types(std::vector<std::string> types) { key_types_ = std::move(types); }
   // The key as a row of typed literals, because COPY takes no parameters.
   [[nodiscard]] std::string key_value(const Key& key) const;
   // The term, starting with AND, for the rows after a key. Empty for an empty key.
   [[nodiscard]] std::string after(const Key& key) const;
+  // The same for the rows up to a key.
+  [[nodiscard]] std::string up_to(const Key& key) const;
+  // A query for the last keys of up to `count` consecutive ranges of `rows` rows after a key. It omits a range that no row follows.
+  [[nodiscard]] std::string range_ends(const Key& key, std::size_t rows, std::size_t count) const;
   // A COPY of the published rows. `terms` is empty, or starts with AND.
   [[nodiscard]] Copy copy(std::string_view terms, bool in_key_order, bool allows_typed_cells) const;
 

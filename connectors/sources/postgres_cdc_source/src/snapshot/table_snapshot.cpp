@@ -14,7 +14,6 @@ namespace {
 using SnapshotStep = TableState::Step;
 using Overlaid = RecentChanges::Overlay::Result;
 
-constexpr std::size_t kChunkBytesAim = 2U << 20U;
 constexpr std::size_t kKeysPerChunk = 100;
 constexpr std::size_t kRecentBytesTotal = 64U << 20U;
 constexpr Duration kInvisibleRetry{50};
@@ -35,7 +34,7 @@ TableSnapshot::TableSnapshot(const Parts& parts, std::shared_ptr<const TableDefi
       exclusive_(exclusive),
       layout_(std::move(layout)),
       required_(parts.state.latest->unseen),
-      chunk_rows_(static_cast<std::size_t>(parts.config.snapshot_chunk_rows)) {
+      size_(static_cast<std::size_t>(parts.config.snapshot_chunk_rows)) {
   if (stored().step == SnapshotStep::kStreaming) return;
   parts_.context.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table_->name.sql(),
                                                   stored().rows == 0 ? "" : fmt::format(", resuming after {} rows", stored().rows)));
@@ -140,7 +139,9 @@ void TableSnapshot::submit_next() {
   next->table = table_;
   next->expected_key_types = key_types_;
   next->allows_typed_cells = parts_.events.prefers_typed_cells();
-  next->rows_max = static_cast<std::size_t>(parts_.throttle.limit(static_cast<std::int64_t>(chunk_rows_)));
+  next->rows_max = size_.rows(static_cast<std::size_t>(parts_.throttle.limit(parts_.config.snapshot_chunk_rows)));
+  if (parts_.config.snapshot_rows_per_second == 0)
+    next->ranges = size_.chunks(next->rows_max, static_cast<std::size_t>(parts_.config.jobs) + 1);
   chunks_.push_back(next);
   parts_.readers.submit(std::move(next));
 }
@@ -181,12 +182,20 @@ TableSnapshot::Progress TableSnapshot::step(bool may_read_ahead) {
 
 TableSnapshot::Progress TableSnapshot::step_keyed() {
   const std::shared_ptr<Chunk> chunk = chunks_.front();
-  if (const std::scoped_lock lock(chunk->mutex); !chunk->done) return Progress::kWaiting;
+  std::unique_lock lock(chunk->mutex);
+  if (chunk->blocks.empty()) return Progress::kWaiting;
+  const RowBlock block = std::move(chunk->blocks.front());
+  const Key end = std::move(chunk->block_ends.front());
+  chunk->blocks.pop_front();
+  chunk->block_ends.pop_front();
+  const bool is_last = chunk->done && chunk->blocks.empty();
+  lock.unlock();
   if (chunk->kind == Chunk::Kind::kRange) {
-    send_range(*chunk);
+    send_range(block, end);
   } else {
-    send_keys(*chunk);
+    send_keys(*chunk, block);
   }
+  if (!is_last) return Progress::kSent;
   chunks_.pop_front();
   visibility_.reset();
   if (chunk->cut_short) abandon_chunks();
@@ -195,8 +204,7 @@ TableSnapshot::Progress TableSnapshot::step_keyed() {
   return Progress::kFinished;
 }
 
-void TableSnapshot::send_range(const Chunk& chunk) {
-  const RowBlock& block = chunk.blocks.front();
+void TableSnapshot::send_range(const RowBlock& block, const Key& last) {
   const RecentChanges::Overlay overlay = recent_.overlay(key_);
   Tuple row;
   // The change that made a row unknown has also queued its key.
@@ -207,23 +215,19 @@ void TableSnapshot::send_range(const Chunk& chunk) {
   std::size_t end = block.size();
   while (end > 0 && !read_current(end - 1)) --end;
   for (std::size_t i = 0; i < end; ++i) {
-    if (read_current(i)) parts_.events.row(layout_, row, chunk.last.empty() && i + 1 == end ? parts_.last_row() : cdc::LastRow::kNo);
+    if (read_current(i)) parts_.events.row(layout_, row, last.empty() && i + 1 == end ? parts_.last_row() : cdc::LastRow::kNo);
   }
   parts_.events.end_rows();
   parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
-  if (block.size() > 0) {
-    const auto configured = static_cast<std::size_t>(parts_.config.snapshot_chunk_rows);
-    chunk_rows_ = std::clamp<std::size_t>(kChunkBytesAim * block.size() / block.bytes(), 1, configured);
-  }
+  size_.observe(block.size(), block.bytes());
   parts_.state.update(oid_, [&](TableState& t) {
-    t.cursor = chunk.last;
+    t.cursor = last;
     t.rows += block.size();
-    if (chunk.last.empty()) t.step = SnapshotStep::kEnding;
+    if (last.empty()) t.step = SnapshotStep::kEnding;
   });
 }
 
-void TableSnapshot::send_keys(const Chunk& chunk) {
-  const RowBlock& block = chunk.blocks.front();
+void TableSnapshot::send_keys(const Chunk& chunk, const RowBlock& block) {
   const RecentChanges::Overlay overlay = recent_.overlay(key_);
   std::set<Key> absent(chunk.normal_keys.begin(), chunk.normal_keys.end());
   std::vector<Key> unknown;

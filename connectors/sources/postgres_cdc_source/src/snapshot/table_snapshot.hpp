@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "connectors/lib/cdc/chunk_size.hpp"
 #include "connectors/lib/cdc/throttle.hpp"
 #include "snapshot/recent_changes.hpp"
 #include "table_tracker.hpp"
@@ -65,8 +66,9 @@ class TableSnapshot {
   [[nodiscard]] bool front_is_due();
   [[nodiscard]] Progress step_keyed();
   [[nodiscard]] Progress step_keyless();
-  void send_range(const Chunk& chunk);
-  void send_keys(const Chunk& chunk);
+  // An empty `last` is the end of the table.
+  void send_range(const RowBlock& block, const Key& last);
+  void send_keys(const Chunk& chunk, const RowBlock& block);
   [[nodiscard]] const TableState& stored() const { return *parts_.state.capture->tables.at(oid_); }
 
   Parts parts_;
@@ -82,7 +84,7 @@ class TableSnapshot {
   std::deque<std::shared_ptr<Chunk>> chunks_;
   std::optional<Visibility> visibility_;  // of the first chunk
   std::vector<std::string> key_types_;    // as a recent chunk has found them
-  std::size_t chunk_rows_;
+  cdc::ChunkSize size_;
   std::uint64_t retry_at_ns_ = 0;
 };
 
