@@ -78,7 +78,7 @@ class ChunkCases:
 
         def change():
             key, other = chance.randrange(ROWS), chance.randrange(ROWS)
-            job.source(f"UPDATE items SET v = concat('new ', {other}) WHERE id % 97 = {key % 97}; DELETE FROM items WHERE id = {other};"
+            job.source(f"UPDATE items SET v = '{other} {PADDING}' WHERE id % 97 = {key % 97}; DELETE FROM items WHERE id = {other};"
                        f"UPDATE items SET id = {other} WHERE id = {key}")
             return not places and job.state(job.source_key, "items") == "streaming"
 

@@ -73,6 +73,10 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   };
   if (config.mode == Mode::kCdc && facts.flag(0, 1)) pg_dump::silence_event_triggers(connection);
   const auto query = [&](const std::string& statement) {
+    if (statement.starts_with("DELETE ")) {
+      connection.enqueue(statement);  // it has no result to wait for
+      return std::string();
+    }
     const Rows rows = connection.query(statement);
     return rows.empty() ? std::string() : rows.text(0, 0);
   };
@@ -91,7 +95,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     for (const std::string& table : tables) append_item(list, own_rows(table));
     connection.query("TRUNCATE TABLE " + list);
   };
-  return sql::act_on_load_target(
+  std::string response = sql::act_on_load_target(
       {.query = query,
        .target_of = target_of,
        .exists = exists,
@@ -105,6 +109,8 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
        .restore = [&] { return SuspendedObjects(connection, context).restore(); },
        .validate = [&] { return SuspendedObjects(connection, context).validate(); }},
       arguments);
+  connection.settle();
+  return response;
 }
 
 }  // namespace

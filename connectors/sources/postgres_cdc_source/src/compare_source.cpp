@@ -45,7 +45,6 @@ Rows columns_before_publication(Connection& sql, const std::string& publication,
 
 // Without pg_read_all_stats, the receiver's row has only its process id. The row appears once the receiver has connected.
 void check_standby(Connection& sql, cdc::CatalogCheck& check) {
-  if (!sql.query("SELECT pg_is_in_recovery()").flag(0, 0)) return;
   const Rows state = sql.query(R"(
       SELECT pg_is_wal_replay_paused(), EXISTS (SELECT FROM pg_stat_wal_receiver),
         CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()
@@ -61,11 +60,11 @@ void check_standby(Connection& sql, cdc::CatalogCheck& check) {
 }
 
 void list_selected(Connection& sql, const CdcConfig& config, const TableSelection& selection, cdc::CatalogCheck& check) {
+  const auto denied = sql.later("SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND NOT has_any_column_privilege(oid, 'SELECT')");
   const CatalogListing listing(sql, config.publication);
   const TableSelection::Result selected = selection.select(sql, listing, CdcState());
-  const Rows denied = sql.query("SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND NOT has_any_column_privilege(oid, 'SELECT')");
   std::set<Oid> unreadable;
-  for (int i = 0; i < denied.size(); ++i) unreadable.insert(static_cast<Oid>(denied.number(i, 0)));
+  for (int i = 0; i < denied->size(); ++i) unreadable.insert(static_cast<Oid>(denied->number(i, 0)));
   for (const auto& [oid, entry] : selected.tables) {
     const ListedTable& table = listing.tables.at(oid);
     check.tables.push_back({.schema = table.name.schema, .name = table.name.name});
@@ -89,8 +88,10 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   if (request.name == compare::kCatalog.name) {
     JsonDocument document;
     cdc::CatalogCheck check;
-    check_standby(sql, check);
+    const auto is_standby = sql.later("SELECT pg_is_in_recovery()");
     if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
+    sql.settle();
+    if (is_standby->flag(0, 0)) check_standby(sql, check);
     return check.json();
   }
   if (request.name == kRetire.name) return retire_slot(sql, config, context, request);

@@ -53,10 +53,13 @@ Slot::Slot(const CdcConfig& config, const Context& context, Connection& sql) : c
   identify();
 }
 
-Connection& Slot::replication() {
+Connection& Slot::replication(bool is_brief) {
+  if (replication_) return *replication_;
+  Connection::Options server = sql_.same_server();
+  if (is_brief) server.emplace_back("replication", "database");
   try {
     // Managed services grant replication through roles of their own, so pg_roles cannot tell.
-    return replication_ ? *replication_ : replication_.emplace(config_, context_, Connection::Kind::kReplication, sql_.same_server());
+    return replication_.emplace(config_, context_, is_brief ? Connection::Kind::kProbe : Connection::Kind::kReplication, std::move(server));
   } catch (const ConnectorError& error) {
     throw_server_setup(error.what(),
                        fmt::format("Run ALTER ROLE {} REPLICATION, and check max_wal_senders. Connect directly, not through a pooler.",
@@ -65,7 +68,7 @@ Connection& Slot::replication() {
 }
 
 void Slot::identify() {
-  const Rows system = replication().query("IDENTIFY_SYSTEM");
+  const Rows system = replication(/*is_brief=*/!standby_).query("IDENTIFY_SYSTEM");
   system_id_ = system.text(0, 0);
   if (const std::uint64_t id = system.number(0, 1); id != timeline_.id) {
     ancestors_.clear();

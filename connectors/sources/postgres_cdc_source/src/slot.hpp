@@ -34,7 +34,8 @@ class Slot {
   [[nodiscard]] std::uint64_t wal_end();
 
  private:
-  [[nodiscard]] Connection& replication();
+  // A brief connection skips the session's setup, because it only identifies the server.
+  [[nodiscard]] Connection& replication(bool is_brief = false);
   void identify();
   [[nodiscard]] std::optional<std::uint64_t> confirmed_lsn();
   [[nodiscard]] Secret claim() const;

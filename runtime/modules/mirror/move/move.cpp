@@ -24,6 +24,7 @@ Result<std::string> find_dump_obstacle(const MoveEnds& ends, const MoveOptions& 
 
 Result<Move> Move::open(const MoveEnds& ends, std::vector<MirroredTable> tables, const MoveOptions& options) {
   Move move(ends);
+  move.is_new_ = options.is_new;
   if (!options.with_schema) return move;
   Translation translation{.defers_foreign_keys = options.defer_foreign_keys, .is_decided = options.is_prepared, .jobs = options.jobs};
   for (const std::string& text : options.types) {
@@ -87,8 +88,8 @@ Result<void> Move::switch_over(Switch kind) {
                   .defers_validation = kind != Switch::kWhole || is_dumped_,
                   .repeats = kind == Switch::kRepeated,
                   .begins_cutover = kind == Switch::kDowntime});
-  // MySQL moves a table's counter past the rows that it gets.
-  if (!ends_->into_postgres) return {};
+  // MySQL moves a table's counter past the rows that it gets. A table that the sink has created has no sequence.
+  if (!ends_->into_postgres || is_new_) return {};
   SLUICE_TRY(const json::value advanced, ends_->act(mirror::Side::kTarget, "move", {{"stage", "sequences"}, {"apply", true}}));
   report_.add(advanced, "");
   return {};

@@ -53,6 +53,7 @@ class Move {
   const MoveEnds* ends_;
   std::unique_ptr<SchemaCarrier> schema_;  // null without `with_schema`
   bool is_dumped_ = false;
+  bool is_new_ = false;
   bool has_restored_keys_ = true;  // false if the sink is known to have none to validate
   MoveReport report_;
 };

@@ -218,7 +218,9 @@ void Catalog::find_unwanted(const TableDescriber& describer, const TableSelectio
 }
 
 void Catalog::require_usable(const Observation& observation) {
-  if (!publication_.exists && is_standby()) {
+  const Rows facts =
+      publication_.exists ? Rows() : sql_.query("SELECT pg_is_in_recovery(), has_database_privilege(current_database(), 'CREATE')");
+  if (facts && facts.flag(0, 0)) {
     throw_setup(fmt::format("publication {} does not exist, and the server is a standby", config_.publication),
                 fmt::format("As the tables' owner, run {} on the primary.", publication_statement(observation)));
   }
@@ -230,7 +232,7 @@ void Catalog::require_usable(const Observation& observation) {
         fmt::format("the user may not create publication {}, because it does not own the tables", config_.publication),
         fmt::format("Make the user a member of the owner's role, or run {} as an administrator.", publication_statement(observation)));
   }
-  if (!publication_.exists && !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE')").flag(0, 0)) {
+  if (facts && !facts.flag(0, 1)) {
     throw_setup(fmt::format("the user may not create publication {}", config_.publication),
                 publication_.all_tables
                     ? all_tables_hint(publication_statement(observation))
