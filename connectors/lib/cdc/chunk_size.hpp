@@ -27,7 +27,7 @@ class ChunkSize {
   [[nodiscard]] std::size_t rows(std::size_t limit) const { return std::min(fitting_rows_, limit); }
   // How many chunks of `rows` rows the next request should have. `requests` is the number that can be in memory at once.
   [[nodiscard]] std::size_t chunks(std::size_t rows, std::size_t requests = 1) const {
-    constexpr std::size_t kLargeRequestsMax = 5;
+    constexpr std::size_t kLargeRequestsMax = 5;  // more requests get half the size, which bounds their memory
     const std::size_t fitting = requests <= kLargeRequestsMax ? 2 * fitting_rows_ : fitting_rows_;
     return is_measured_ ? std::clamp<std::size_t>(fitting / rows, 1, kRequestChunksMax) : 1;
   }

@@ -306,11 +306,11 @@ Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
     return {};
   }
   // Without a schema, the completion uses only the destination, so the source can describe its tables meanwhile.
-  std::promise<Result<std::vector<std::string>>> left_out;
-  auto listed = left_out.get_future();
+  std::packaged_task<Result<std::vector<std::string>>(std::stop_token)> list_left_out(
+      [this](const std::stop_token& stop) { return open(stop)->list_left_out(new_tables_); });
+  auto listed = list_left_out.get_future();
   std::jthread lister;
-  if (!has_schema() && !new_tables_.empty())
-    lister = std::jthread([&](const std::stop_token& stop) { left_out.set_value(open(stop)->list_left_out(new_tables_)); });
+  if (!has_schema() && !new_tables_.empty()) lister = std::jthread(std::move(list_left_out));
   SLUICE_TRY(MoveResult completed, move->complete(endpoints_.tables()));
   SLUICE_CHECK(keep(std::move(completed)));
   if (!lister.joinable()) return {};

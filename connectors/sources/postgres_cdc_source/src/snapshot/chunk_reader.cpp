@@ -163,7 +163,7 @@ class ChunkQuery {
   TableSelect select_{table_};
   Rows found_ends_;               // if begin has found them
   std::vector<Key> ends_{Key()};  // of each COPY; empty for the end of the table
-  std::size_t bytes_read_ = 0;    // by the earlier ones
+  std::size_t bytes_read_ = 0;    // of the request's earlier chunks
 };
 
 }  // namespace

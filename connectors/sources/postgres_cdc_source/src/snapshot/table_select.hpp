@@ -31,7 +31,7 @@ class TableSelect {
   [[nodiscard]] std::string key_value(const Key& key) const;
   // The term, starting with AND, for the rows after a key. Empty for an empty key.
   [[nodiscard]] std::string after(const Key& key) const;
-  // The same for the rows up to a key.
+  // The term, starting with AND, for the rows up to a key. Empty for an empty key.
   [[nodiscard]] std::string up_to(const Key& key) const;
   // A query for the last keys of up to `count` consecutive ranges of `rows` rows after a key. It omits a range that no row follows.
   [[nodiscard]] std::string range_ends(const Key& key, std::size_t rows, std::size_t count) const;

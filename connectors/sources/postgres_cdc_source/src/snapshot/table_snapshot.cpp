@@ -196,6 +196,7 @@ TableSnapshot::Progress TableSnapshot::step_keyed() {
     send_keys(*chunk, block);
   }
   if (!is_last) return Progress::kSent;
+  request_rows_ = request_bytes_ = 0;
   chunks_.pop_front();
   visibility_.reset();
   if (chunk->cut_short) abandon_chunks();
@@ -219,7 +220,9 @@ void TableSnapshot::send_range(const RowBlock& block, const Key& last) {
   }
   parts_.events.end_rows();
   parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
-  size_.observe(block.size(), block.bytes());
+  request_rows_ += block.size();
+  request_bytes_ += block.bytes();
+  size_.observe(request_rows_, request_bytes_);
   parts_.state.update(oid_, [&](TableState& t) {
     t.cursor = last;
     t.rows += block.size();

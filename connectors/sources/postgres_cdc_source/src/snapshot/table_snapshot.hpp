@@ -85,6 +85,9 @@ class TableSnapshot {
   std::optional<Visibility> visibility_;  // of the first chunk
   std::vector<std::string> key_types_;    // as a recent chunk has found them
   cdc::ChunkSize size_;
+  // The sent part of the current request. Its last block alone can be a single row, which is a poor sample.
+  std::size_t request_rows_ = 0;
+  std::size_t request_bytes_ = 0;
   std::uint64_t retry_at_ns_ = 0;
 };
 
