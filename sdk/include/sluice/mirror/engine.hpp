@@ -54,7 +54,7 @@ class Engine {
   [[nodiscard]] static bool takes_block(const BlockRows& rows);
   // Commits a prefix of the rows with its offset, and returns the offset after it. The caller must pass the next row to write.
   [[nodiscard]] std::uint64_t write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue);
-  // These four write the snapshot blocks of several batches in one transaction. They find no table at fault: after an exception, call
+  // These four write several batches of one kind of block in one transaction. They find no table at fault: after an exception, call
   // discard_blocks and pass the same rows to write_blocks. No other function may use the backend meanwhile.
   //
   // Begins at the batch's first row, but writes nothing. The backend must last until the commit or the discard.

@@ -8,6 +8,7 @@
 #include <sluice/mirror/engine.hpp>
 #include <sluice/mirror/untracked.hpp>
 
+#include "block_run.hpp"
 #include "mirror_status.hpp"
 #include "mirror_transaction.hpp"
 
@@ -16,36 +17,13 @@ namespace {
 
 constexpr std::uint64_t kOpenTransactionWarningNs = 30'000'000'000;
 
-// After a seek, the log delivers the queued records again.
-void apply_queued(MirrorTransaction& transaction, const std::string& topic, const std::string& queue, Progress& progress) {
-  transaction.queues().take(queue, SIZE_MAX, [&](const Record& record) {
-    return record.offset() >= progress.next_offset || transaction.apply(record, topic, progress.applied);
-  });
-}
-
-// Whether no stored or queued record comes between the Store's position and the batch.
-bool is_next_batch(Store& store, const Progress& progress, const BlockBatch& batch, const std::string& queue) {
-  return progress.next_offset <= batch[0].offset && store.read_queue(queue, 0).empty();
-}
-
-// Applies the leading snapshot rows, and returns the offset after them.
-std::uint64_t apply_blocks(MirrorTransaction& transaction, const BlockBatch& batch, const std::string& topic, Progress& progress) {
-  std::uint64_t end = batch[0].offset;
-  for (std::uint32_t i = 0; i < batch.size() && batch[i].offset == end && Engine::takes_block(batch[i]); ++i)
-    end += transaction.apply_block(batch.first_records()[i], batch[i], topic, progress.applied);
-  progress.next_offset = std::max(progress.next_offset, end);
-  return end;
-}
-
 // The transaction of Engine::begin_blocks.
 struct OpenBlocks {
   Engine::Backend backend;
-  std::string topic;
   std::string queue;
   Remedies remedies = {};
   std::optional<MirrorTransaction> transaction = {};
-  Progress progress = {};
-  bool takes_rows = false;
+  std::optional<BlockRun> run = {};
 };
 
 }  // namespace
@@ -61,17 +39,14 @@ class Engine::Impl {
   // Shows what a commit whose response was lost has done. Call after a commit that has waited for that one's locks.
   void show_lost_commit(Store& store, const std::string& topic, const TrackedTables& just_shown);
   [[nodiscard]] MirrorTransaction::Parts begin(Backend backend);
-  void note_commit(Backend backend, const std::string& topic, const std::string& queue, const MirrorTransaction::Result& result);
+  void note_commit(Backend backend, const std::string& topic, const std::string& queue, MirrorTransaction::Result& result);
   // Runs `work`, which commits, until it succeeds or no table is to blame. `queue` belongs to the partition or held table that it locks.
   [[nodiscard]] std::optional<Outcome> attempt(Backend backend, const std::string& topic, const std::string& queue, Remedies& remedies,
                                                const std::function<MirrorTransaction::Result(MirrorTransaction&)>& work);
   // Like Engine::write, but stops at Remedies::cut.
   [[nodiscard]] std::optional<Outcome> write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
                                                        const std::string& open, Remedies& remedies);
-  [[nodiscard]] std::uint64_t write_mixed(Backend backend, const BlockBatch& batch, const std::string& open);
-  // Applies the first `count` blocks. Returns whether they end inside a source transaction, whose rows then wait in the queue `open`.
-  [[nodiscard]] bool apply_mixed(MirrorTransaction& transaction, const BlockBatch& batch, std::uint32_t count, const std::string& topic,
-                                 const std::string& open, Progress& progress) const;
+  [[nodiscard]] MirrorTransaction::Result commit(BlockRun& run);
   void note_transaction(const std::string& topic, bool is_open);
 
   const EngineOptions options;
@@ -93,8 +68,8 @@ MirrorTransaction::Parts Engine::Impl::begin(Backend backend) {
   return {.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .losses = losses, .job = job};
 }
 
-void Engine::Impl::note_commit(Backend backend, const std::string& topic, const std::string& queue,
-                               const MirrorTransaction::Result& result) {
+void Engine::Impl::note_commit(Backend backend, const std::string& topic, const std::string& queue, MirrorTransaction::Result& result) {
+  for (const auto& [key, table] : result.tables) show(key, table, result.activity[key]);
   backend.target.committed();
   for (const auto& [key, table] : result.tables) {
     if (observer) observer(table);
@@ -120,7 +95,6 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
     MirrorTransaction transaction(begin(backend), remedies);
     try {
       result = work(transaction);
-      for (const auto& [key, table] : result.tables) show(key, table, result.activity[key]);
       break;
     } catch (const CommitFirst&) {
       transaction.cut();
@@ -145,7 +119,7 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, const std::string&
 
 std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
                                                      const std::string& open, Remedies& remedies) {
-  const std::string topic = fmt::format("{}/{}", batch.stream(), batch.topic());
+  const std::string topic = topic_of(batch);
   // Records after the last commit marker wait in the queue `open`, so that a source transaction can span batches and restarts.
   return attempt(backend, topic, open, remedies, [&](MirrorTransaction& transaction) {
     Progress progress = backend.store.lock_progress(batch);
@@ -154,7 +128,7 @@ std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batc
     std::uint32_t complete = end;
     while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
     const auto apply = [&](const Record& record) { return transaction.apply(record, topic, progress.applied); };
-    if (complete > first) apply_queued(transaction, topic, open, progress);
+    if (complete > first) transaction.apply_queued(topic, open, progress);
     std::uint32_t next = first;
     for (std::uint32_t taken = next; next < complete && apply(untracked.take(batch, taken, complete));) next = taken;
     const bool is_cut = next < complete;
@@ -175,53 +149,10 @@ void Engine::Impl::note_transaction(const std::string& topic, bool is_open) {
   }
 }
 
-bool Engine::Impl::apply_mixed(MirrorTransaction& transaction, const BlockBatch& batch, std::uint32_t count, const std::string& topic,
-                               const std::string& open, Progress& progress) const {
-  const std::uint64_t first = batch[0].offset;
-  const std::uint64_t end = batch[count - 1].next_offset();
-  std::uint64_t complete = end;
-  for (std::uint32_t i = count; i > 0 && complete == batch[i - 1].next_offset(); --i) {
-    const MixedRows rows(batch[i - 1], batch.first_records()[i - 1], context);
-    while (complete > batch[i - 1].offset && !transaction.ends_transaction(rows.headers_at(complete - 1))) --complete;
-  }
-  if (complete > first) apply_queued(transaction, topic, open, progress);
-  for (std::uint32_t i = 0; i < count; ++i) {
-    MixedRows rows(batch[i], batch.first_records()[i], context);
-    for (std::uint64_t offset = batch[i].offset; offset < batch[i].next_offset(); ++offset) {
-      rows.next();
-      if (offset < complete) {
-        transaction.apply_row(rows, topic, progress.applied);
-      } else {
-        transaction.queues().push(open, rows.record());
-      }
-    }
-  }
-  progress.next_offset = end;
-  return complete < end;
-}
-
-// After a failure, the next attempt takes no rows. The caller then gets them as records, in batches of the usual size.
-std::uint64_t Engine::Impl::write_mixed(Backend backend, const BlockBatch& batch, const std::string& open) {
-  const Batch& firsts = batch.first_records();
-  const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
-  std::uint32_t count = 0;
-  while (count < batch.size() && batch[count].block.is_mixed() && takes_block(batch[count])) ++count;
-  Remedies remedies;
-  std::uint64_t next = batch[0].offset;
-  bool is_first_attempt = true;
-  static_cast<void>(attempt(backend, topic, open, remedies, [&](MirrorTransaction& transaction) {
-    Progress progress = backend.store.lock_progress(firsts);
-    const bool takes = std::exchange(is_first_attempt, false) && count > 0 && progress.next_offset <= next;
-    const bool is_open = takes && apply_mixed(transaction, batch, count, topic, open, progress);
-    MirrorTransaction::Result result = transaction.finish();
-    backend.store.commit(progress);
-    if (takes) {
-      note_transaction(topic, is_open);
-      next = progress.next_offset;
-    }
-    return result;
-  }));
-  return next;
+MirrorTransaction::Result Engine::Impl::commit(BlockRun& run) {
+  MirrorTransaction::Result result = run.commit();
+  if (const std::optional<bool> is_open = run.ends_inside_transaction()) note_transaction(run.topic(), *is_open);
+  return result;
 }
 
 Engine::Engine(EngineOptions options, const Context& context) : impl_(std::make_unique<Impl>(std::move(options), context)) {}
@@ -270,19 +201,15 @@ bool Engine::takes_block(const BlockRows& rows) {
   return counters == 1;
 }
 
-// After a failure, the next attempt takes only the first row.
+// After a failure, the next attempt takes only the first row of a snapshot, and no changes. The caller then gets them as records.
 std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue) {
-  if (batch[0].block.is_mixed()) return impl_->write_mixed(backend, batch, queue);
-  const Batch& firsts = batch.first_records();
-  const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
   Remedies remedies;
   std::uint64_t next = batch[0].offset;
-  static_cast<void>(impl_->attempt(backend, topic, queue, remedies, [&](MirrorTransaction& transaction) {
-    Progress progress = backend.store.lock_progress(firsts);
-    const std::uint64_t end =
-        is_next_batch(backend.store, progress, batch, queue) ? apply_blocks(transaction, batch, topic, progress) : next;
-    MirrorTransaction::Result result = transaction.finish();
-    backend.store.commit(progress);
+  bool takes_rows = true;
+  static_cast<void>(impl_->attempt(backend, topic_of(batch.first_records()), queue, remedies, [&](MirrorTransaction& transaction) {
+    BlockRun run(transaction, backend.store, batch, queue, impl_->context);
+    const std::uint64_t end = std::exchange(takes_rows, !batch[0].block.is_mixed()) ? run.append(batch) : next;
+    MirrorTransaction::Result result = impl_->commit(run);
     next = end;
     return result;
   }));
@@ -290,24 +217,19 @@ std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, con
 }
 
 void Engine::begin_blocks(Backend backend, const BlockBatch& batch, const std::string& queue) {
-  const Batch& firsts = batch.first_records();
-  OpenBlocks& open = impl_->open_blocks.emplace(backend, fmt::format("{}/{}", firsts.stream(), firsts.topic()), queue);
-  open.transaction.emplace(impl_->begin(backend), open.remedies);
-  open.progress = backend.store.lock_progress(firsts);
-  open.takes_rows = is_next_batch(backend.store, open.progress, batch, queue);
+  OpenBlocks& open = impl_->open_blocks.emplace(backend, queue);
+  open.run.emplace(open.transaction.emplace(impl_->begin(backend), open.remedies), backend.store, batch, queue, impl_->context);
 }
 
 std::uint64_t Engine::append_blocks(const BlockBatch& batch) {
-  OpenBlocks& open = impl_->open_blocks.value();
-  return open.takes_rows ? apply_blocks(open.transaction.value(), batch, open.topic, open.progress) : batch[0].offset;
+  return impl_->open_blocks.value().run.value().append(batch);
 }
 
 void Engine::commit_blocks() {
   OpenBlocks& open = impl_->open_blocks.value();
-  MirrorTransaction::Result result = open.transaction.value().finish();
-  open.backend.store.commit(open.progress);
-  for (const auto& [key, table] : result.tables) impl_->show(key, table, result.activity[key]);
-  impl_->note_commit(open.backend, open.topic, open.queue, result);
+  BlockRun& run = open.run.value();
+  MirrorTransaction::Result result = impl_->commit(run);
+  impl_->note_commit(open.backend, run.topic(), open.queue, result);
   impl_->open_blocks.reset();
 }
 

@@ -142,6 +142,12 @@ void MirrorTransaction::apply_row(MixedRows& rows, std::string_view topic, Appli
   rows_ = nullptr;
 }
 
+// After a seek, the log delivers the queued records again.
+void MirrorTransaction::apply_queued(const std::string& topic, const std::string& queue, Progress& progress) {
+  queues_.take(queue, SIZE_MAX,
+               [&](const Record& record) { return record.offset() >= progress.next_offset || apply(record, topic, progress.applied); });
+}
+
 // A source transaction is divided only if it has itself used the table before altering it.
 void MirrorTransaction::cut() {
   remedies_.cut = transaction_start_ > 1 ? transaction_start_ : event_start_;

@@ -50,6 +50,8 @@ class MirrorTransaction {
   [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic, AppliedChanges& applied);
   // As apply(), for the current row. The attempt must have no Remedies::cut.
   void apply_row(MixedRows& rows, std::string_view topic, AppliedChanges& applied);
+  // Applies the records of an incomplete source transaction that wait in the partition's queue.
+  void apply_queued(const std::string& topic, const std::string& queue, Progress& progress);
   // Applies the oldest queued events of a held table, and releases the table after the last.
   // Counts the events in `tried`.
   void retry(const std::string& key, std::size_t& tried);

@@ -24,11 +24,28 @@ void RecordQueues::push(const std::string& queue, const Record& record) {
 }
 
 void RecordQueues::save() {
-  for (const auto& [queue, bytes] : std::exchange(pushed_, {})) store_.append_to_queue(queue, bytes);
+  for (const auto& [queue, bytes] : std::exchange(pushed_, {})) {
+    emptied_.erase(queue);
+    store_.append_to_queue(queue, bytes);
+  }
   pushed_bytes_ = 0;
 }
 
-bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const std::function<bool(const Record&)>& receive) {
+bool RecordQueues::take(const std::string& queue, std::size_t bytes_max, const Receiver& receive) {
+  // `receive` may push to other queues, and so save them all. This one's records must not reach the Store while it is being read.
+  auto pushed = pushed_.extract(queue);
+  std::string_view rest = pushed ? std::string_view(pushed.mapped()) : std::string_view();
+  pushed_bytes_ -= rest.size();
+  const bool is_store_empty = emptied_.contains(queue) || take_stored(queue, bytes_max, receive);
+  if (is_store_empty) emptied_.insert(queue);
+  UnpackedRecord unpacked;
+  for (std::string_view after = rest; is_store_empty && unpacked.read(after) && receive(unpacked.record());) rest = after;
+  if (!rest.empty()) pushed_[queue].insert(0, rest);
+  pushed_bytes_ += rest.size();
+  return is_store_empty && rest.empty();
+}
+
+bool RecordQueues::take_stored(const std::string& queue, std::size_t bytes_max, const Receiver& receive) {
   std::map<std::size_t, std::uint64_t> numbers;  // of the chunks, by the position of their first byte
   std::uint64_t last = 0;
   std::string buffer;
