@@ -11,6 +11,7 @@
 #include <cerrno>
 #include <chrono>
 #include <iterator>
+#include <numeric>
 
 #include "connectors/lib/mysql/read_ahead.hpp"
 
@@ -19,6 +20,7 @@ namespace {
 
 constexpr int kCancelCheckMs = 50;
 constexpr std::size_t kPacketOverhead = 16;
+constexpr std::size_t kPipelineRequests = 4;
 constexpr unsigned kSecureTransportRequired = 3159;
 // A server runs such a comment from the version on that it names.
 constexpr const char* kMysqlLimitsOff = "/*!50708 , max_execution_time = 0 */";
@@ -108,6 +110,7 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
   if (identity_.error || results[3].error || results[3].rows.at(0).at(0) != "1") {
     watch_->disable();
   } else {
+    has_proxy_ = false;
     start_watch(settings, lock);
   }
 }
@@ -135,7 +138,7 @@ void Connection::start_watch(const ConnectionConfig& settings, const std::string
 
 // Freeing an open cursor would read all its remaining rows.
 Connection::~Connection() {
-  if (cursor_ || !sent_selects_.empty()) interrupt();
+  if (cursor_ || !sent_selects_.empty() || is_ahead()) interrupt();
 }
 
 bool Connection::try_login(const ConnectionConfig& settings, bool asks_for_tls) {
@@ -241,21 +244,79 @@ void Connection::send_one(std::string_view sql) {
   if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
 }
 
-std::size_t Connection::send_several(std::span<const std::string> statements) {
-  discard_results();
+std::size_t Connection::join(std::span<const std::string> statements, std::string& joined) {
   check_size(statements.front());
   const std::size_t count_max = (handle_->server_capabilities & CLIENT_MULTI_STATEMENTS) != 0 ? kRequestStatementsMax : 1;
-  std::string joined;
-  std::size_t count = 0;
-  for (const std::string& statement : statements) {
-    if (count == count_max || joined.size() + statement.size() >= std::min(kRequestBytesMax, max_statement_bytes_)) break;
-    sql::append_item(joined, statement, ";");
-    ++count;
+  std::size_t count = 1;
+  for (std::size_t bytes = statements.front().size(); count < std::min(count_max, statements.size()); ++count) {
+    bytes += 1 + statements[count].size();
+    if (bytes > std::min(kRequestBytesMax, max_statement_bytes_)) break;
   }
+  for (const std::string& statement : statements.first(count > 1 ? count : 0)) sql::append_item(joined, statement, ";");
+  return count;
+}
+
+std::size_t Connection::send_several(std::span<const std::string> statements) {
+  discard_results();
+  std::string joined;
+  const std::size_t count = join(statements, joined);
   if (count > 1) allow_several_statements(true);
-  const std::string& request = count == 0 ? statements.front() : joined;
+  const std::string& request = count == 1 ? statements.front() : joined;
   if (mysql_real_query(handle_.get(), request.data(), request.size()) != 0) throw_error();
-  return std::max<std::size_t>(count, 1);
+  return count;
+}
+
+// MySQL and MariaDB read a request that has arrived early after they have responded to the last one. Aurora and proxies may lose it.
+std::size_t Connection::unread_requests_max() {
+  if (unread_requests_max_ == 0)
+    unread_requests_max_ = has_proxy_ || !query("SHOW VARIABLES LIKE 'aurora_version'").empty() ? 1 : kPipelineRequests;
+  return unread_requests_max_;
+}
+
+void Connection::send_ahead(std::span<const std::string> statements) {
+  const std::size_t requests_max = unread_requests_max();
+  guard_pipeline([&] {
+    while (!statements.empty()) {
+      std::string joined;
+      const std::size_t count = join(statements, joined);
+      // The unread results must fit into the socket's buffers, or both sides would wait to write.
+      const auto is_full = [&] {
+        return unread_requests_.size() >= requests_max ||
+               std::accumulate(unread_requests_.begin(), unread_requests_.end(), count) > kRequestStatementsMax;
+      };
+      while (is_ahead() && (is_full() || (count > 1 && !allows_several_))) read_oldest_request();
+      if (count > 1) allow_several_statements(true);
+      const std::string& request = count == 1 ? statements.front() : joined;
+      if (mysql_send_query(handle_.get(), request.data(), request.size()) != 0) throw_error();
+      unread_requests_.push_back(count);
+      statements = statements.subspan(count);
+    }
+  });
+}
+
+void Connection::catch_up() {
+  if (!is_ahead() && !pipeline_error_) return;
+  guard_pipeline([this] {
+    while (is_ahead()) read_oldest_request();
+  });
+}
+
+void Connection::read_oldest_request() {
+  if (mysql_read_query_result(handle_.get()) != 0) throw_error();
+  for (std::size_t i = 1; i < unread_requests_.front(); ++i) next_result();
+  unread_requests_.pop_front();
+}
+
+void Connection::guard_pipeline(const std::function<void()>& work) {
+  if (pipeline_error_) std::rethrow_exception(pipeline_error_);
+  try {
+    context_.throw_if_cancelled();
+    const CancellableCall call(context_, watch_.get());
+    work();
+  } catch (const std::exception&) {
+    pipeline_error_ = std::current_exception();
+    throw;
+  }
 }
 
 void Connection::next_result() {
@@ -265,6 +326,7 @@ void Connection::next_result() {
 }
 
 std::vector<Connection::Result> Connection::query_until_error(std::span<const std::string> statements) {
+  catch_up();
   std::vector<Result> results;
   try {
     for (std::size_t sent = 0; results.size() < statements.size();) {
@@ -307,6 +369,7 @@ Connection::Rows Connection::query(std::string_view sql) {
 }
 
 Connection::Rows Connection::query(std::string_view sql, std::vector<std::string>* names) {
+  catch_up();
   context_.throw_if_cancelled();
   check_size(sql);
   const CancellableCall call(context_, watch_.get());
@@ -349,6 +412,7 @@ void Connection::stream(std::string_view sql, const std::function<void(Values)>&
 }
 
 void Connection::open_cursor(std::string_view sql) {
+  catch_up();
   context_.throw_if_cancelled();
   const CancellableCall call(context_, watch_.get());
   cursor_.reset();
@@ -363,6 +427,7 @@ void Connection::open_cursor(std::string_view sql) {
 }
 
 void Connection::open_cursors(const Statements& selects) {
+  catch_up();
   context_.throw_if_cancelled();
   const CancellableCall call(context_, watch_.get());
   const auto sent = std::span(selects).first(send_several(selects));
@@ -391,6 +456,7 @@ Connection::Values Connection::next_row() {
 }
 
 void Connection::call(const std::function<void(MYSQL*)>& work) {
+  catch_up();
   context_.throw_if_cancelled();
   const CancellableCall cancellable(context_, watch_.get());
   if (!sent_selects_.empty()) discard_results();

@@ -146,6 +146,10 @@ class Connection {
   std::vector<Result> query_together(const Statements& statements);
   // The same, but goes on after each error, with another request.
   [[nodiscard]] std::vector<Result> query_all(const Statements& statements);
+  // Sends statements that return no rows, and leaves their results to the next query. They may run after an earlier one has failed, even by
+  // a deadlock, so `autocommit` must be off. The first error is thrown by every later call, so that no commit can follow it.
+  void send_ahead(std::span<const std::string> statements);
+  [[nodiscard]] bool is_ahead() const { return !unread_requests_.empty(); }
   // For results whose columns differ between versions.
   using NamedRow = std::map<std::string, std::string>;
   [[nodiscard]] std::vector<NamedRow> query_named(std::string_view sql);
@@ -211,6 +215,14 @@ class Connection {
   // These run inside a cancellable call. send_several returns how many of the statements have fitted into the request.
   void send_one(std::string_view sql);
   [[nodiscard]] std::size_t send_several(std::span<const std::string> statements);
+  // Joins the leading statements that fit into one request, and returns their number. It leaves a single one where it is.
+  [[nodiscard]] std::size_t join(std::span<const std::string> statements, std::string& joined);
+  [[nodiscard]] std::size_t unread_requests_max();
+  // Waits for the results of send_ahead. Runs outside a cancellable call, before any other statement.
+  void catch_up();
+  void read_oldest_request();
+  // Runs `work` as a cancellable call, and keeps its error for all later calls.
+  void guard_pipeline(const std::function<void()>& work);
   void allow_several_statements(bool allows);
   void next_result();
   [[nodiscard]] Rows read_rows(std::vector<std::string>* names);
@@ -230,7 +242,11 @@ class Connection {
   bool refused_statement_ = false;
   bool allows_several_ = true;
   bool folds_names_ = false;
+  bool has_proxy_ = true;
   Result identity_;
+  std::size_t unread_requests_max_ = 0;      // 0 until send_ahead needs it
+  std::deque<std::size_t> unread_requests_;  // the number of statements in each
+  std::exception_ptr pipeline_error_;
   std::deque<std::string> sent_selects_;   // whose results follow that of cursor_
   const ReadAhead* read_ahead_ = nullptr;  // the innermost
 };

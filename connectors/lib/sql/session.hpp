@@ -76,6 +76,8 @@ class Session {
   [[nodiscard]] virtual std::uint32_t apply_block(const Record& /*first*/, const BlockRows& /*rows*/, std::string_view /*topic*/) {
     return 0;
   }
+  // Precedes start_transaction if any error will close the connection. Until the commit, rows need not wait for the results of others.
+  virtual void run_ahead() {}
   // Whether the transaction may last for seconds. It must not if its DDL blocks others, or if the server would cancel it.
   [[nodiscard]] virtual bool may_stay_open() const { return false; }
   // Writes the buffered records and waits for the results.

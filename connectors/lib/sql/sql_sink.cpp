@@ -60,7 +60,7 @@ void SqlSink::open() {
 void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   const std::scoped_lock lock(mutex_);
   if (settings_.load.direct) return begin_direct(parts);
-  commit_blocks();
+  open_.commit();
   auto session = take_session(dialect_.ping);
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
   if (settings_.store_offsets == OffsetStorage::kNever && !parts.empty())
@@ -151,7 +151,7 @@ std::string SqlSink::forget_offsets(const ActionRequest& request) {
 
 std::unique_ptr<Session> SqlSink::stop() {
   retrier_ = {};
-  discard_blocks();
+  open_.discard();
   return std::move(session_);
 }
 
@@ -167,7 +167,7 @@ bool SqlSink::maintain() {
   mirror::Engine& engine = mirror_.engine();
   engine.refresh_status();
   const bool needs_session = mirror_.has_acknowledgements() || !engine.held_keys().empty() || engine.has_targets_to_check();
-  if (needs_session || has_blocks_older_than(kUnflushedBlocksTime)) commit_blocks();
+  if (needs_session || open_.is_older_than(kUnflushedBlocksTime)) open_.commit();
   if (!needs_session) return false;
   follow_acknowledgements();
   bool more = false;
@@ -191,23 +191,14 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
   const std::scoped_lock lock(mutex_);
   for (const Assignment& part : parts) {
     const PartitionId id(part.stream(), part.topic(), part.partition());
-    if (open_blocks_ && open_blocks_->partition == id) {
-      open_blocks_->accepted_next = 0;
-      discard_blocks();
-    }
+    open_.revoke(id);
     offsets_.erase(id);
-    unreported_durable_.erase(id);
-    block_history_.erase(id);
   }
 }
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
   const std::scoped_lock lock(mutex_);
-  commit_blocks();
-  throw_if_rolled_back();
-  if (const auto next = take_durable(batch)) result.durable_until(*next);
-  // Another table may begin.
-  if (const auto history = block_history_.find(partition_of(batch)); history != block_history_.end()) history->second.rows_max = 0;
+  if (const auto next = open_.end_before(batch)) result.durable_until(*next);
   follow_acknowledgements();
   if (mirror_.has_missed_start(batch)) {
     auto session = take_session(dialect_.ping);

@@ -7,13 +7,13 @@
 #include <mutex>
 #include <optional>
 #include <thread>
-#include <tuple>
 
 #include <sluice/plugin.hpp>
 
 #include "connectors/lib/sql/connection_age.hpp"
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
+#include "connectors/lib/sql/open_transaction.hpp"
 #include "connectors/lib/sql/table_template.hpp"
 #include "connectors/lib/sql/transaction_loop.hpp"
 
@@ -23,11 +23,12 @@ inline constexpr Action kForgetOffsets{"forget_offsets", "Deletes a stopped sink
 
 // The sink of a database server. It runs TransactionLoop on a Session. Change events that describe their table go through Mirror instead,
 // which holds a table that rejects them.
-class SqlSink : public Sink, private TransactionLoop {
+class SqlSink : public Sink, private TransactionLoop, private OpenTransaction::Steps {
  public:
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
+  [[nodiscard]] bool takes_blocks() const override;
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void flush(FlushResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
@@ -53,29 +54,8 @@ class SqlSink : public Sink, private TransactionLoop {
   std::unique_ptr<Session> stop();
   // The action kForgetOffsets, on an instance that is not open. If the table is unreadable, returns a value for `offsets_valid_from`.
   [[nodiscard]] std::string forget_offsets(const ActionRequest& request);
-  // For takes_blocks, in a sink whose session can write them.
-  [[nodiscard]] bool settings_allow_blocks() const;
-  [[nodiscard]] bool takes_mixed_blocks() const override { return settings_.mode == Mode::kCdc; }
 
  private:
-  using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
-
-  // A transaction that takes one partition's blocks over several calls.
-  struct OpenBlocks {
-    PartitionId partition;
-    std::uint64_t began_ns = 0;
-    std::uint64_t accepted_next = 0;  // 0 until a call has accepted rows
-    std::uint64_t offered_next = 0;
-    std::uint64_t rows = 0;
-    Progress progress = {};  // outside `cdc` mode
-  };
-  // What a partition's earlier transactions have shown.
-  struct BlockHistory {
-    std::uint64_t discarded_end = 0;  // below it, each batch has its own transaction
-    // The rows whose commit should take a second. The server checks foreign keys and runs AFTER triggers only then.
-    std::uint64_t rows_max = 0;
-  };
-
   template <typename Settings>
   [[nodiscard]] static Settings aimed(Settings settings, const Context& context) {
     settings.aim_at_load(context.connector_key());
@@ -94,25 +74,14 @@ class SqlSink : public Sink, private TransactionLoop {
   void follow_acknowledgements();
   [[nodiscard]] OffsetRow& offsets_of(const Batch& batch);
 
-  [[nodiscard]] static PartitionId partition_of(const Batch& batch) {
-    return {std::string(batch.stream()), std::string(batch.topic()), batch.partition()};
-  }
-
   // These are in sql_sink_blocks.cpp.
   void write_blocks_alone(const BlockBatch& batch, BlockResult& result);
-  [[nodiscard]] bool may_open_blocks(const BlockBatch& batch);
-  // Opens the transaction if necessary. Returns false if the rows have left no effect.
-  [[nodiscard]] bool append_blocks(const BlockBatch& batch, BlockResult& result);
-  // Does nothing without an open transaction. Returns false if it had to discard the transaction.
-  bool commit_blocks();
-  // Discards the transaction if `step` throws. Returns false after an OutcomeError, and throws any other.
-  bool try_blocks(const std::function<void()>& step);
-  void discard_blocks();
-  [[nodiscard]] bool has_blocks_older_than(Duration age) const;
-  // Tells the host if a discarded transaction had accepted rows.
-  void throw_if_rolled_back();
-  // The end of the partition's accepted rows, if they are committed and the host has not been told.
-  [[nodiscard]] std::optional<std::uint64_t> take_durable(const Batch& batch);
+  bool may_share_transaction(const BlockBatch& batch) final;
+  void begin_blocks(const BlockBatch& batch) final;
+  std::uint64_t append_blocks(const BlockBatch& batch) final;
+  [[nodiscard]] bool may_stay_open() const final { return session_->may_stay_open(); }
+  void commit_blocks(const PartitionId& partition) final;
+  void discard_blocks() final;
 
   std::optional<Outcome> write_range(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) final;
   Progress begin_transaction(const Batch& batch) final;
@@ -136,14 +105,12 @@ class SqlSink : public Sink, private TransactionLoop {
   std::map<PartitionId, OffsetRow> offsets_;
   std::optional<OffsetNotes> offset_notes_;  // of the current transaction
   TableTemplate tables_{settings_};
-  std::optional<OpenBlocks> open_blocks_;
-  std::map<PartitionId, std::uint64_t> unreported_durable_;
-  std::map<PartitionId, BlockHistory> block_history_;
-  bool has_rolled_back_ = false;
-  bool direct_ = false;  // a direct load has begun
+  OpenTransaction open_{*this, context_};
+  Progress open_progress_;  // of `open_`, outside `cdc` mode
+  bool direct_ = false;     // a direct load has begun
   std::string direct_token_;
   std::uint64_t direct_rows_ = 0;
-  std::mutex mutex_;  // guards session_, mirror_ and the state of open blocks
+  std::mutex mutex_;  // guards session_, mirror_ and open_
   std::jthread retrier_;
 };
 

@@ -16,15 +16,21 @@ void TransactionLoop::refuse_lost_transaction(const std::string& cause) {
   refuse_load("the load's transaction has ended: " + cause, "Fix the cause, then run the command again.");
 }
 
+void TransactionLoop::repeat_after_ddl(const std::function<void()>& write) const {
+  while (true) {
+    try {
+      return write();
+    } catch (const RepeatTransaction&) {
+      if (host_.cancelled()) throw;
+    }
+  }
+}
+
 void TransactionLoop::write_records(const Batch& batch, WriteResult& result) {
   write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
-    while (true) {
-      try {
-        return write_range(records, begin, end, first_attempt);
-      } catch (const RepeatTransaction&) {
-        if (host_.cancelled()) throw;
-      }
-    }
+    std::optional<Outcome> fault;
+    repeat_after_ddl([&] { fault = write_range(records, begin, end, first_attempt); });
+    return fault;
   });
 }
 

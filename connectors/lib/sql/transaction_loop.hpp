@@ -41,6 +41,8 @@ class TransactionLoop {
   [[nodiscard]] virtual std::optional<Outcome> write_range(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
   // Applies the leading blocks of plain rows that follow `progress`, and advances it. Returns the number of rows.
   std::uint64_t apply_plain_blocks(const BlockBatch& batch, mirror::Progress& progress);
+  // Calls `write` again after each RepeatTransaction.
+  void repeat_after_ddl(const std::function<void()>& write) const;
   [[nodiscard]] static bool has_plain_rows(const BlockRows& rows);
   [[nodiscard]] RetryOrder& retry_order() { return order_; }
   [[noreturn]] static void refuse_lost_transaction(const std::string& cause);

@@ -55,6 +55,8 @@ class ChangeWriter {
   void execute(const std::string& statement) { rows_.execute(statement); }
   void flush() { rows_.flush(); }
   std::vector<Connection::Result> flush_with(const mysql::Statements& further) { return rows_.flush_with(further); }
+  void commit() { rows_.commit(); }
+  void run_ahead() { rows_.run_ahead(); }
   void discard() { rows_.discard(); }
   // No rows may be buffered.
   void forget();

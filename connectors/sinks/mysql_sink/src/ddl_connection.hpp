@@ -23,6 +23,7 @@ class DdlConnection {
 
   // Closes the connection, which releases its locks, and forgets the tables.
   void end_transaction();
+  [[nodiscard]] bool is_open() const { return sql_.has_value(); }
   void next_record() { ++record_; }
   void note_use(const std::string& table) { first_uses_.try_emplace(table, record_); }
   void set_lock_wait(int seconds) { lock_wait_seconds_ = seconds; }

@@ -10,9 +10,12 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
+
 #include "bulk_dialect.hpp"
 #include "connectors/lib/mysql/private_table.hpp"
 #include "connectors/lib/mysql/read_ahead.hpp"
+#include "connectors/lib/sql/block_changes.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -335,6 +338,17 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
     if (is_table_fault(error)) writer_.flush();
     throw;
   }
+}
+
+bool MirrorTables::write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) {
+  sql::BlockChanges changes(kDialect.record_error);
+  std::vector<blocks::Cursor> cursors = rows.cursors();
+  std::vector<blocks::Cell> cells(cursors.size());
+  for (std::uint32_t row = 0; row < rows.count; ++row) {
+    for (std::size_t i = 0; i < cells.size(); ++i) cells[i] = cursors[i].next();
+    write(target, changes.of_row(first, rows.block.shape(), cells), options);
+  }
+  return true;
 }
 
 void MirrorTables::write_live(const TargetName& target, RowChange& change) {

@@ -30,6 +30,8 @@ class MirrorTables final : public sql::MirrorTarget {
   void end_records();
   // For an event that the engine does not track.
   void note_use(const TargetName& target) { ddl_.note_use(target.table); }
+  // Whether this transaction may hold the lock for altering a table.
+  [[nodiscard]] bool has_ddl() const { return ddl_.is_open(); }
 
   [[nodiscard]] bool prepare_tracking() override;
   [[nodiscard]] std::string bytes_literal(std::string_view bytes) const override;
@@ -60,6 +62,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void finish_staging(const sql::TrackedTable& table) override;
   void drop_staging(const TargetName& target) override;
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) override;
   [[nodiscard]] bool write_bulk(const mirror::BulkOperation& operation, WriteOptions options) override;
 
  private:

@@ -123,7 +123,8 @@ void RowWriter::insert(const Table& table, const RowChange& change) {
   if (fits && &table == insert_.table && same_columns(change.values, shape_.values) && same_columns(change.match, shape_.match)) {
     insert_.statement += ',';
   } else {
-    fits ? end_insert() : flush();
+    end_insert();
+    if (!fits) send_pending();
     begin_insert(table, change);
   }
   insert_.statement += row_;
@@ -158,7 +159,7 @@ void RowWriter::end_insert() {
 
 void RowWriter::add(Pending pending) {
   const std::size_t bytes = pending.statement.size() + 1;
-  if (pending_.size() == Connection::kRequestStatementsMax || pending_bytes_ + bytes > Connection::kRequestBytesMax) flush();
+  if (pending_.size() == Connection::kRequestStatementsMax || pending_bytes_ + bytes > Connection::kRequestBytesMax) send_pending();
   pending_bytes_ += bytes;
   pending_.push_back(std::move(pending));
 }
@@ -174,12 +175,37 @@ void RowWriter::discard() {
   insert_ = {};
 }
 
+// A deadlock ends the transaction, and each request behind it would otherwise commit by itself.
+void RowWriter::run_ahead() {
+  execute("SET autocommit = 0");
+  runs_ahead_ = true;
+}
+
+bool RowWriter::needs_results() const {
+  return std::ranges::any_of(pending_, &Pending::needs_row);
+}
+
+void RowWriter::send_pending() {
+  if (!runs_ahead_ || needs_results()) return flush();
+  mysql::Statements statements;
+  for (Pending& each : std::exchange(pending_, {})) statements.push_back(std::move(each.statement));
+  pending_bytes_ = 0;
+  sql_.send_ahead(statements);
+}
+
+void RowWriter::commit() {
+  if (needs_results()) flush();
+  flush_with(runs_ahead_ ? mysql::Statements{"COMMIT", "SET autocommit = 1"} : mysql::Statements{"COMMIT"});
+  runs_ahead_ = false;
+}
+
 void RowWriter::flush() {
   flush_with({});
 }
 
 std::vector<Connection::Result> RowWriter::flush_with(const mysql::Statements& further) {
   end_insert();
+  if (sql_.is_ahead() && !needs_results()) send_pending();
   std::vector<Pending> sent = std::exchange(pending_, {});
   pending_bytes_ = 0;
   choose_fallbacks(sent);

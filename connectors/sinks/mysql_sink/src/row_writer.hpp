@@ -21,7 +21,11 @@ class RowWriter {
   void flush();
   // Like flush, and sends these statements in the same request. They must not commit, because a row may yet turn out to be missing.
   std::vector<Connection::Result> flush_with(const mysql::Statements& further);
+  // Like flush, and commits in the same request if no result needs a check.
+  void commit();
   void discard();
+  // Until the commit, full requests are sent without waiting for their results. After an error, the connection must be closed.
+  void run_ahead();
 
  private:
   struct Pending {
@@ -39,6 +43,8 @@ class RowWriter {
   void end_insert();
   void update_or_insert(const Table& table, const RowChange& change);
   void add(Pending pending);
+  [[nodiscard]] bool needs_results() const;
+  void send_pending();
   void choose_fallbacks(std::vector<Pending>& pending);
   void check(const Pending& sent, const Connection::Result& result) const;
   void format_row(const RowChange& change);
@@ -57,6 +63,7 @@ class RowWriter {
   std::string suffix_;
   RowChange shape_;  // its first row; only the columns stay valid
   std::string row_;
+  bool runs_ahead_ = false;
   bool has_database_text_ = false;  // of the current change
   std::string_view exact_collation_;
 };

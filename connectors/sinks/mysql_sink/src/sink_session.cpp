@@ -7,6 +7,9 @@
 #include <algorithm>
 #include <tuple>
 
+#include <sluice/blocks/batch.hpp>
+#include <sluice/blocks/expander.hpp>
+
 #include "connectors/lib/mysql/private_table.hpp"
 #include "table_load.hpp"
 
@@ -38,7 +41,10 @@ SinkSession::SinkSession(const Settings& settings, const Context& context, sql::
       sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
-  // A commit must wait for the results of the rows.
+  if (statement == "COMMIT") {
+    writer_.commit();
+    return {};
+  }
   if (!statement.starts_with("SELECT ")) writer_.flush();
   return std::move(writer_.flush_with({statement}).front().rows);
 }
@@ -126,6 +132,20 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   }
   writer_.prepare(table, *change, row);
   writer_.write(table, *change, row);
+}
+
+// The rows have the same headers.
+std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& rows, std::string_view topic) {
+  AppliedChanges unused;
+  blocks::Expander expander(rows.block, rows.first);
+  sluice_record record = first.abi();
+  for (std::uint32_t row = 0; row < rows.count; ++row, ++record.offset, ++record.id_low) {
+    expander.next();
+    record.key = abi_bytes(expander.key().value_or(""));
+    record.payload = abi_bytes(expander.payload());
+    apply(Record(record), topic, unused, /*first_attempt=*/true);
+  }
+  return rows.count;
 }
 
 }  // namespace sluice::mysql_sink

@@ -38,6 +38,9 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] std::string begin_direct_load(std::string_view connector) override;
   void start_transaction() override;
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
+  [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic) override;
+  void run_ahead() override { writer_.run_ahead(); }
+  [[nodiscard]] bool may_stay_open() const override { return !mirror_.has_ddl(); }
   void flush() override { writer_.flush(); }
   void rollback(bool first_attempt) override;
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }

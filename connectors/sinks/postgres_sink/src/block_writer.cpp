@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include <sluice/blocks/typed.hpp>
-#include <sluice/json_writer.hpp>
 
 namespace sluice::postgres {
 
@@ -29,8 +28,8 @@ inline bool BlockWriter::passes(std::size_t column) {
 }
 
 bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
-  change_ = first;
-  changes_.write(change_, description_, options_.change);
+  first_ = first;
+  write_change(first_);
   const blocks::Template& shape = rows.block.shape();
   const auto has_name = [](const Field& field, const std::string& name) { return field.value.key() == name; };
   const auto may_widen = [&](const auto& entry) { return options_.widens_for_values && entry.second.chosen; };
@@ -91,9 +90,9 @@ void BlockWriter::plan(const blocks::Block& block) {
     const Column& column = *changes_.current_->table->column(parameter.column);
     const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();
     if (config_.mode != Mode::kCdc && config_.fits_values() && column.chosen && !is_database_bytes) rule.storage = column.storage;
-    const rows::Column* const source = description_.find_declared(change_.values[parameter.field].name);
+    const rows::Column* const source = description_.find_declared(change_->values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
-    if (changes_.current_->table->has_text_column(column.name) && changes_.bytes_.is_binary(description_, change_.values[parameter.field]))
+    if (changes_.current_->table->has_text_column(column.name) && changes_.bytes_.is_binary(description_, change_->values[parameter.field]))
       rule.is_converted = true;
     rule.has_database_text = statement.fields_are_text();
     if (options_.change.checks_values && changes_.fitter_.forbids_rounding(column, description_)) rule.checked = column;
@@ -101,37 +100,13 @@ void BlockWriter::plan(const blocks::Block& block) {
 }
 
 void BlockWriter::write_converted(const RowChange& first, const blocks::Template& shape) {
-  // The row has the same depth as in its record.
-  const bool is_nested = !shape.payload.front().text.empty();
-  json_.clear();
-  JsonWriter json(json_, JsonWriter::Text::kUnchecked);
-  if (is_nested) json.begin_array();
-  json.begin_object();
-  for (std::size_t i = 0; i < cells_.size(); ++i) {
-    json.key(shape.columns[i]);
-    print_if_typed(i);
-    if (cells_[i].kind == blocks::CellKind::kQuoted) {
-      json.string(cells_[i].text);
-    } else {
-      json.raw(cells_[i].kind == blocks::CellKind::kNull ? "null" : cells_[i].text);
-    }
-  }
-  json.end_object();
-  if (is_nested) json.end_array();
-  const JsonValue root = document_.parse(json_);
-  change_ = first;
-  std::size_t count = 0;
-  const auto second = ++root.begin();
-  bool is_intact = !is_nested || second == root.end();
-  for (const JsonValue value : is_nested ? *root.begin() : root) {
-    is_intact = is_intact && count < cells_.size() && value.key() == shape.columns[count];
-    if (is_intact) change_.values[count++].value = value;
-  }
-  if (!is_intact || count != cells_.size()) reject_record("a cell of a row block is not one JSON value");
-  for (Field& key : change_.match) {
-    if (const auto value = std::ranges::find(change_.values, key.name, &Field::name); value != change_.values.end()) key = *value;
-  }
-  changes_.write(change_, description_, options_.change);
+  for (std::size_t i = 0; i < cells_.size(); ++i) print_if_typed(i);
+  write_change(converted_.of_row(first, shape, cells_));
+}
+
+void BlockWriter::write_change(RowChange& change) {
+  changes_.write(change, description_, options_.change);
+  change_ = &change;
 }
 
 }  // namespace sluice::postgres

@@ -8,6 +8,7 @@
 
 #include "cell_rule.hpp"
 #include "change_writer.hpp"
+#include "connectors/lib/sql/block_changes.hpp"
 
 namespace sluice::postgres {
 
@@ -36,6 +37,7 @@ class BlockWriter {
   [[nodiscard]] bool passes(std::size_t column);
   void print_if_typed(std::size_t column);
   void write_converted(const RowChange& first, const blocks::Template& shape);
+  void write_change(RowChange& change);
 
   ChangeWriter& changes_;
   const SinkConfig& config_;
@@ -48,9 +50,9 @@ class BlockWriter {
   std::vector<std::string> printed_;
   std::vector<EncodedCell> encoded_;
   Tuple row_;
-  RowChange change_;
-  std::string json_;
-  JsonDocument document_;
+  RowChange first_;
+  sql::BlockChanges converted_{"postgres.record"};
+  const RowChange* change_ = nullptr;  // the last one that was written
 };
 
 }  // namespace sluice::postgres

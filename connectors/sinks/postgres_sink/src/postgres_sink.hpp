@@ -25,7 +25,7 @@ class PostgresSink final : public sql::SqlSink {
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   // A one-off job restores what it has suspended.
   void close() override;
-  [[nodiscard]] bool takes_blocks() const override { return settings_allow_blocks(); }
+  [[nodiscard]] bool takes_mixed_blocks() const override { return config_.mode == Mode::kCdc; }
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
 
  private:
