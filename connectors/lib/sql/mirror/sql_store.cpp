@@ -2,6 +2,7 @@
 #include "connectors/lib/sql/mirror/sql_store.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -12,6 +13,7 @@ namespace sluice::sql {
 namespace {
 
 constexpr std::size_t kQueueRowBytes = 1U << 20U;
+constexpr std::size_t kShortQueueBytesMax = 128U << 10U;
 // Each search for a source table scans all states. For more tables, one statement reads them all.
 constexpr std::ptrdiff_t kTableSearchesMax = 4;
 
@@ -31,7 +33,7 @@ void SqlStore::begin() {
 void SqlStore::forget_results() {
   locked_ahead_.clear();
   lists_.clear();
-  is_open_queue_empty_ = false;
+  open_chunks_.reset();
   tracking_.mark_notes.keep_entries(false);
 }
 
@@ -53,8 +55,10 @@ std::set<std::string> SqlStore::list_statements(const std::vector<UpcomingTable>
 Progress SqlStore::lock_progress(const Batch& /*batch*/) {
   if (!find_tables_ || !offsets_->is_stored()) return offsets_->lock(sql_);
   const std::vector<UpcomingTable> tables = std::exchange(find_tables_, nullptr)();
-  std::vector<std::string> statements{offsets_->lock_statement(),
-                                      fmt::format("SELECT seq FROM {} {} LIMIT 1", kHeldTable, where("queue", open_queue_))};
+  std::vector<std::string> statements{
+      offsets_->lock_statement(),
+      fmt::format("SELECT seq, CASE WHEN octet_length(records) <= {} THEN {} END FROM {} {} LIMIT 2", kShortQueueBytesMax,
+                  sql_.mirror()->hex_of("records"), kHeldTable, where("queue", open_queue_))};
   std::map<std::string, std::size_t> locks;  // the index of each key's statement
   for (const UpcomingTable& table : tables) {
     if (table.begins) statements.push_back(tracking_.tables.insert_statement(table.key, "{}"));
@@ -64,7 +68,10 @@ Progress SqlStore::lock_progress(const Batch& /*batch*/) {
   const std::size_t first_list = statements.size();
   for (const std::string& statement : list_statements(tables)) statements.push_back(statement);
   std::vector<Session::Rows> results = sql_.mirror()->read_ahead(statements, tables);
-  is_open_queue_empty_ = results.at(1).empty();
+  const Session::Rows& queued = results.at(1);
+  if (queued.empty()) open_chunks_.emplace();
+  if (queued.size() == 1 && !queued[0][1].empty())
+    open_chunks_.emplace().push_back({.number = std::stoull(queued[0][0]), .bytes = bytes_of_hex(queued[0][1])});
   for (const auto& [key, index] : locks) {
     if (!results.at(index).empty()) locked_ahead_[key] = results[index][0][0];
   }
@@ -148,12 +155,21 @@ bool SqlStore::release_dropped(const TargetName& target) {
   return true;
 }
 
+std::vector<SqlStore::Chunk>* SqlStore::known_chunks(const std::string& queue) {
+  return open_chunks_ && queue == open_queue_ ? &*open_chunks_ : nullptr;
+}
+
 void SqlStore::append_to_queue(const std::string& queue, std::string_view bytes) {
-  is_open_queue_empty_ = false;
   const MirrorTarget& target = *sql_.mirror();
   const std::size_t row_bytes = std::min(kQueueRowBytes, target.bytes_max());
-  const auto last = sql_.query(fmt::format("SELECT seq FROM {} {} ORDER BY seq DESC LIMIT 1", kHeldTable, where("queue", queue)));
-  std::uint64_t seq = last.empty() ? 0 : std::stoull(last[0][0]);
+  std::uint64_t seq = 0;
+  if (const std::vector<Chunk>* const known = known_chunks(queue)) {
+    if (!known->empty()) seq = known->back().number;
+    open_chunks_.reset();
+  } else {
+    const auto last = sql_.query(fmt::format("SELECT seq FROM {} {} ORDER BY seq DESC LIMIT 1", kHeldTable, where("queue", queue)));
+    if (!last.empty()) seq = std::stoull(last[0][0]);
+  }
   for (std::size_t at = 0; at < bytes.size(); at += row_bytes) {
     sql_.execute(fmt::format("INSERT INTO {} (connector, queue, seq, records) VALUES ({}, {}, {}, {})", kHeldTable, connector_,
                              sql_.literal(queue), ++seq, target.bytes_literal(bytes.substr(at, row_bytes))));
@@ -162,7 +178,10 @@ void SqlStore::append_to_queue(const std::string& queue, std::string_view bytes)
 
 std::vector<SqlStore::Chunk> SqlStore::read_queue(const std::string& queue, std::uint64_t after) {
   std::vector<Chunk> chunks;
-  if (is_open_queue_empty_ && queue == open_queue_) return chunks;
+  if (const std::vector<Chunk>* const known = known_chunks(queue)) {
+    std::ranges::copy_if(*known, std::back_inserter(chunks), [&](const Chunk& chunk) { return chunk.number > after; });
+    return chunks;
+  }
   for (const auto& row : sql_.query(fmt::format("SELECT seq, {} FROM {} {} AND seq > {} ORDER BY seq LIMIT 4",
                                                 sql_.mirror()->hex_of("records"), kHeldTable, where("queue", queue), after))) {
     chunks.push_back({.number = std::stoull(row[0]), .bytes = bytes_of_hex(row[1])});
@@ -171,6 +190,10 @@ std::vector<SqlStore::Chunk> SqlStore::read_queue(const std::string& queue, std:
 }
 
 void SqlStore::trim_queue(const std::string& queue, std::uint64_t number, std::size_t bytes) {
+  if (std::vector<Chunk>* const known = known_chunks(queue)) {
+    std::erase_if(*known, [&](const Chunk& chunk) { return chunk.number < number; });
+    if (bytes > 0) open_chunks_.reset();
+  }
   sql_.execute(fmt::format("DELETE FROM {} {} AND seq < {}", kHeldTable, where("queue", queue), number));
   if (bytes == 0) return;
   sql_.query(fmt::format("UPDATE {} SET records = substring(records FROM {}) {} AND seq = {}", kHeldTable, bytes + 1, where("queue", queue),
@@ -178,6 +201,7 @@ void SqlStore::trim_queue(const std::string& queue, std::uint64_t number, std::s
 }
 
 void SqlStore::discard_queue(const std::string& queue) {
+  if (std::vector<Chunk>* const known = known_chunks(queue)) known->clear();
   sql_.execute(fmt::format("DELETE FROM {} {}", kHeldTable, where("queue", queue)));
 }
 

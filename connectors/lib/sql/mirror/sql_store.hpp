@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -30,7 +31,7 @@ class SqlStore final : public mirror::Store {
   SqlStore& operator=(const SqlStore&) = delete;
   ~SqlStore() override { forget_results(); }
 
-  // Makes the next lock_progress also lock these tables and look at the queue, in the same round trip.
+  // Makes the next lock_progress also lock these tables and read a short queue, in the same round trip.
   void expect(std::string queue, std::function<std::vector<UpcomingTable>()> find_tables) {
     open_queue_ = std::move(queue);
     find_tables_ = std::move(find_tables);
@@ -64,6 +65,8 @@ class SqlStore final : public mirror::Store {
   // Runs the statement unless `lists_` has its result.
   [[nodiscard]] const Session::Rows& list(const std::string& statement);
   void forget_results();
+  // Returns null unless `open_chunks_` has this queue.
+  [[nodiscard]] std::vector<Chunk>* known_chunks(const std::string& queue);
   [[nodiscard]] std::string where(std::string_view column, const std::string& name) const;
 
   Tracking& tracking_;
@@ -76,7 +79,7 @@ class SqlStore final : public mirror::Store {
   std::function<std::vector<UpcomingTable>()> find_tables_;
   std::map<std::string, std::string> locked_ahead_;  // the states that lock_table has not returned yet
   std::map<std::string, Session::Rows> lists_;       // of kTablesTable, by statement; valid until the next lock or write
-  bool is_open_queue_empty_ = false;
+  std::optional<std::vector<Chunk>> open_chunks_;    // the whole open queue, if this transaction knows it
 };
 
 }  // namespace sluice::sql
