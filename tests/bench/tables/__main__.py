@@ -42,6 +42,7 @@ def conversion(title: str, aim: float, source_format: str, destination: str, by_
 
 JOBS = {
     "csv-postgres": Job("CSV to PostgreSQL", "`\\copy`", 1.3, copies.csv_to_postgres, distant_aim=1),
+    "csv-mariadb": Job("CSV to MariaDB", "`LOAD DATA LOCAL`", 0.5, copies.csv_to_mariadb, "mariadb"),
     "postgres-postgres": Job("PostgreSQL to PostgreSQL", "`pg_dump` into `psql`", 1.2, partial(copies.postgres_to_postgres, "orders"), distant_aim=1),
     "rich-types": Job("PostgreSQL to PostgreSQL, with `jsonb`, an enum, an array and `bytea`", "`pg_dump` into `psql`", 1.2,
                       partial(copies.postgres_to_postgres, "documents")),

@@ -37,6 +37,18 @@ def csv_to_postgres(bed: Testbed, is_peer: bool) -> Cost:
     return cost
 
 
+def csv_to_mariadb(bed: Testbed, is_peer: bool) -> Cost:
+    server = bed.mariadb
+    server.sql("CREATE DATABASE loaded")
+    port = bed.distant({"port": server.port})["port"]
+    peer = ["mariadb", "--no-defaults", "--skip-ssl", "--local-infile", "--host=127.0.0.1", f"--port={port}", "--user=sluice",
+            f"--password={PASSWORD}", "loaded", "--execute", data.MARIADB_LOAD.format(csv=bed.csv, key="", local="LOCAL")]
+    cost = bed.run(peer if is_peer else sluice_copy(bed, bed.csv, f"mysql://sluice:{PASSWORD}@127.0.0.1:{server.port}/loaded"), target=[server])
+    data.require_equal(server.sql(data.MARIADB_DIGEST, "loaded"), server.sql(data.MARIADB_DIGEST, "shop"))
+    server.sql("DROP DATABASE loaded")
+    return cost
+
+
 def job_to_postgres(kind: str, bed: Testbed, _is_peer: bool) -> Cost:
     """A job file loads "csv" or "lines" of JSON. The peer is the baseline."""
     with bed.empty_target() as target, scratch() as directory:

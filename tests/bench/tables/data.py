@@ -23,12 +23,13 @@ DOCUMENTS = {name: ORDERS[name] for name in ("id", "customer", "total", "placed"
     "tags": ("text[]", "ARRAY['t' || n % 7, 'shop ' || n % 11]"),
     "digest": ("bytea", "decode(md5(n::text), 'hex')")}
 TABLES = {"orders": ORDERS, "documents": DOCUMENTS}
-MARIADB_ORDERS = """SET sql_log_bin = 0; CREATE DATABASE shop; USE shop;
-    CREATE TABLE orders (id bigint PRIMARY KEY, customer int, status varchar(10), total decimal(12, 2), weight double, paid boolean, due date,
+MARIADB_LOAD = """CREATE TABLE orders (id bigint{key}, customer int, status varchar(10), total decimal(12, 2), weight double, paid boolean, due date,
                          placed datetime(6), email varchar(100), note text);
-    LOAD DATA INFILE '{csv}' INTO TABLE orders FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '"' IGNORE 1 LINES
+    LOAD DATA {local} INFILE '{csv}' INTO TABLE orders FIELDS TERMINATED BY ',' OPTIONALLY ENCLOSED BY '"' IGNORE 1 LINES
         (id, customer, status, total, weight, @paid, due, @placed, email, @note)
         SET paid = (@paid = 'true'), placed = substring_index(@placed, '+', 1), note = nullif(@note, '')"""
+MARIADB_DIGEST = """SELECT count(*), sum(crc32(concat_ws('|', id, customer, status, CAST(total AS decimal(12, 2)), weight + 0e0, paid, due,
+                                                     CAST(placed AS datetime(6)), email, note))) FROM orders"""
 
 
 def create(table: str) -> str:

@@ -72,7 +72,7 @@ class Testbed(contextlib.ExitStack):
     @cached_property
     def mariadb(self) -> MysqlServer:
         server = MysqlServer.launch(self.callback, "mariadb")
-        server.sql(data.MARIADB_ORDERS.format(csv=self.csv))
+        server.sql("SET sql_log_bin = 0; CREATE DATABASE shop; USE shop;" + data.MARIADB_LOAD.format(csv=self.csv, key=" PRIMARY KEY", local=""))
         return server
 
     def source_uri(self, table: str) -> str:
