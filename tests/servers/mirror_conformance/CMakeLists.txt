@@ -18,6 +18,7 @@ foreach(adapter IN ITEMS mysql postgres)
   foreach(source IN ITEMS mysql postgres)
     sluice_conformance_test(hosted_${adapter}_from_${source} ${adapter} --source ${source} --hosted --cuts)
   endforeach()
+  sluice_conformance_test(distant_${adapter}_from_postgres ${adapter} --source postgres --distant)
 endforeach()
 
 foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch parquet postgres sqlite)

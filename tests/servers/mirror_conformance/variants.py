@@ -3,13 +3,22 @@
 import random
 
 from sluice.mirror_conformance import command
+from sluice.mirror_conformance.cases import CASES, Case
+from sluice.mirror_conformance.processes import wait
 from sluice.mirror_conformance.run import WHOLE_JOB, Run
 from sluice.mirror_conformance.sources import SOURCES, Address, Mysql, Postgres
 from tests.support.catalogue import PASSWORD
+from tests.support.faulty_proxy import FaultyProxy
 from tests.support.mysql_server import HostedMysql
 from tests.support.postgres_server import HostedPostgres
 from tests.support.seed import choose_seed
+from tests.support.transaction_cuts import BATCH_SIZE, TransactionCuts
 from tests.support.unreliable_network import UnreliableNetwork
+
+REWRITE = "".join(f"UPDATE $t SET v = repeat(md5(v), 16) WHERE id % 20 = {part};" for part in range(10))
+LARGE_TABLE = Case("large_table", "CREATE TABLE $t (id int PRIMARY KEY, v text);"
+                                  "INSERT INTO $t SELECT n, repeat(md5(n::text), 16) FROM generate_series(1, 24000) n;",
+                   REWRITE, "DELETE FROM $t WHERE id % 3 = 0;", crashes=[REWRITE])
 
 
 class HostedPostgresSource(Postgres):
@@ -81,3 +90,37 @@ def with_cuts(adapter, cleanup):
     command.Run = CutRun
     SOURCES.update({name: behind(network.source, source) for name, source in SOURCES.items()})
     return behind(network.target, adapter)
+
+
+def at_a_distance(adapter, cleanup):
+    """For a SQL sink and a PostgreSQL source, both 20 ms away. Adds a large table, and cuts the transactions that span its batches."""
+    source, target = (cleanup.enter_context(FaultyProxy(round_trip_ms=20, chunk_bytes=65536)) for _ in range(2))
+    cuts = TransactionCuts(target, random.Random(choose_seed()))
+
+    class DistantRun(Run):
+        def execute(self, report):
+            super().execute(report)
+            report(f"cut {cuts.done} open transactions")
+
+        def load(self):
+            """The sink waits for the snapshots, so that it finds a backlog."""
+            self.apply(self.scripts(lambda case: case.setup))
+            self.job.start()
+            self.job.request("POST", f"connectors/{self.job.sink_key}/pause", "{}")
+            wait(lambda: set(self.job.status().source_states.values()) == {"streaming"}, self.patience, 0.2)
+            self.job.request("POST", f"connectors/{self.job.sink_key}/resume", "{}")
+            self.converge()
+            if cuts.done == 0:
+                self.fail(WHOLE_JOB, "no cut has hit an open transaction")
+            return True
+
+        def converge(self):
+            cuts.plan(2)
+            return super().converge()
+
+    class SmallBatches(behind(target, adapter)):
+        connector_options = {"batching": {"max_bytes": BATCH_SIZE}}
+
+    command.Run, command.CASES = DistantRun, (*CASES, LARGE_TABLE)
+    SOURCES["postgres"] = behind(source, SOURCES["postgres"])
+    return SmallBatches
