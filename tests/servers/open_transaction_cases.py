@@ -80,7 +80,7 @@ class BacklogCase(Target):
 
 
 class CsvLoadCases(BacklogCase):
-    def prepare(self, check="true", options=""):
+    def prepare(self, check="true", options="", batches=SMALL_BATCHES):
         job = self.job("SELECT")
         job.target(f"CREATE TABLE items (id int CHECK ({check}), v text)")
         job.daemon.write("items.csv", "id,v\n" + "".join(f"{n},{n}{PADDING}\n" for n in range(ROWS)))
@@ -88,7 +88,7 @@ class CsvLoadCases(BacklogCase):
         job.files = lambda: {
             job.source_key: connector_file(job.source_key, "file_source", 'topic = "items"', paths=["../items.csv"], format="csv",
                                            **{"csv.infer_types": True}),
-            job.sink_key: connector_file(job.sink_key, self.plugin, 'topic = "items"', SMALL_BATCHES + options, **job.sink)}
+            job.sink_key: connector_file(job.sink_key, self.plugin, 'topic = "items"', batches + options, **job.sink)}
         return job
 
     def has_each_row_once(self, job, count):

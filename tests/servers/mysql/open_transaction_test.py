@@ -5,11 +5,12 @@ import functools
 import types
 
 from tests.servers.mysql.mirror_case import MysqlCase, MysqlJob
-from tests.servers.open_transaction_cases import BATCH_ROWS_MAX, ROWS, TABLE_BYTES, CsvLoadCases, FirstCopyCases, KillLoopCases
+from tests.servers.open_transaction_cases import ROWS, CsvLoadCases, FirstCopyCases, KillLoopCases
 from tests.servers.postgres.mirror_case import both_ways
 from tests.support.command_line import main
 from tests.support.mysql_server import MysqlServer
 
+REQUEST_BYTES = 1 << 20
 SAMPLED_ROWS = 10
 UNCOMMITTED = "SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED"
 
@@ -62,19 +63,19 @@ class CsvLoad(OpenTransactionCase, CsvLoadCases):
         self.has_each_row_once(self.start_sink_late(job, ROWS), ROWS)
 
     def test_requests_behind_a_deadlock_do_not_commit(self):
-        """The server ends the sink's transaction, because the rival's is larger, and then runs the requests that it already has."""
-        job = self.prepare()
+        # The server ends the sink's transaction, because the rival's is larger, and then runs the requests that it already has.
+        job = self.prepare(batches="batching.max_bytes = '4MiB'")
         job.target(f"""CREATE TABLE gate (id int PRIMARY KEY, n int); INSERT INTO gate VALUES (1, 0); CREATE TABLE ballast (n int);
                        INSERT INTO ballast VALUES (1); {'INSERT INTO ballast SELECT n FROM ballast;' * ROWS.bit_length()}""")
-        shared_server().sql(f"""CREATE TRIGGER gate BEFORE INSERT ON items FOR EACH ROW
-                                IF NEW.id = {BATCH_ROWS_MAX} THEN UPDATE gate SET n = n + 1; END IF""", job.name)
+        shared_server().sql("""CREATE TRIGGER gate BEFORE INSERT ON items FOR EACH ROW
+                               IF NEW.id = 0 THEN UPDATE gate SET n = n + 1; END IF""", job.name)
         with shared_server().connect(job.name) as rival, rival.cursor() as cursor:
             for statement in "BEGIN", "UPDATE ballast SET n = 2", "UPDATE gate SET n = 0":
                 cursor.execute(statement)
             proxy = self.delay_target(job)
             self.start_sink_late(job, ROWS)
             job.wait(lambda: job.target("SELECT 1 FROM information_schema.processlist WHERE info LIKE 'UPDATE gate%'"), "the gate")
-            job.wait(lambda: proxy.forwarded > 3 * BATCH_ROWS_MAX * TABLE_BYTES // ROWS, "further requests")
+            job.wait(lambda: proxy.forwarded > 2 * REQUEST_BYTES, "further requests")
             cursor.execute("SELECT * FROM sluice_offsets FOR UPDATE")
             cursor.execute("COMMIT")
         self.has_each_row_once(job, ROWS)
