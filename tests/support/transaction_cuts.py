@@ -10,6 +10,8 @@ BATCH_SIZE, BATCH_BYTES = "512KiB", 512 << 10  # the sink's `batching.max_bytes`
 class TransactionCuts:
     """A cut follows two to three batches of requests without a COMMIT, so the sink has accepted rows that it then loses.
 
+    A slow server gets shorter transactions, so each one that escapes moves the cut earlier.
+
     The connections must be without TLS, and the rows so wide that they have about the same size in a request as in a batch.
     """
 
@@ -27,7 +29,12 @@ class TransactionCuts:
         self.planned = self.done + count
 
     def watch(self, link: Link, data: bytes) -> None:
-        self.uncommitted[link] = 0 if b"COMMIT" in data else self.uncommitted.get(link, 0) + len(data)
-        if self.done < self.planned and self.uncommitted[link] > self.limit:
+        size, commits = self.uncommitted.get(link, 0) + len(data), b"COMMIT" in data
+        self.uncommitted[link] = 0 if commits else size
+        if self.done == self.planned:
+            return
+        if size > self.limit:
             self.done, self.limit = self.done + 1, self.next_limit()
             link.reset()
+        elif commits and size > BATCH_BYTES // 2:
+            self.limit = self.limit * 85 // 100
