@@ -5,7 +5,7 @@ Needs a release build and tests/servers/kafka_clients/install.sh. The clients an
 every write. The jobs:
 
   plain         ProducerPerformance at full speed, and then ConsumerPerformance
-  zstd          ProducerPerformance with zstd; then one consumer, and then four at once, each read every record
+  zstd          ProducerPerformance with zstd; then one consumer, and then four at once, each read every record; not against Kafka with fsync
   latency       ProducerPerformance at 10,000 records/s
   transactions  small transactions from one producer and from several, and large ones; a read_committed consumer checks each record
 
@@ -198,7 +198,8 @@ def main() -> None:
         for job in options.jobs:
             for _ in range(options.rounds + 1):
                 for target in current if job == "transactions" else targets:
-                    getattr(load, job)(target)
+                    if job != "zstd" or target.flush_messages != 1:  # its aim is Kafka without fsync
+                        getattr(load, job)(target)
         print(f"Values of {load.values_file.stat().st_size / len(load.values) - 1:.0f} B, {PARTITIONS} partitions, {options.rounds} rounds")
         report(targets)
 

@@ -33,6 +33,8 @@ from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 CASES = ("zstd", "consume", "consumers", "plain", "partitions")
 MANY_PARTITIONS = 100
 AIM_MIB = 128
+# librdkafka pauses for up to a second whenever 100,000 records wait in its queue, which would hide the servers' speed.
+LONG_QUEUE = ("-Xqueued.min.messages=10000000", "-Xqueued.max.messages.kbytes=2097151")
 
 
 @dataclass
@@ -40,6 +42,7 @@ class Server:
     name: str
     address: str
     running: Running
+    consumer_options: tuple[str, ...]
     rates: dict[str, list[float]] = field(default_factory=dict)
     cpu_us: dict[str, list[float]] = field(default_factory=dict)
 
@@ -61,8 +64,8 @@ class Server:
 
     def consume(self, case: str, topic: str, lines: Path, records: int, consumers: int = 1) -> None:
         outputs = [lines.with_name(f"output{number}") for number in range(consumers)]
-        self.measure(case, consumers * records, outputs, "-C", "-t", topic, "-o", "beginning", "-c", str(records))
-        assert {unordered_digest([output]) for output in outputs} == {unordered_digest([lines])}
+        self.measure(case, consumers * records, outputs, "-C", "-t", topic, "-o", "beginning", "-c", str(records), *self.consumer_options)
+        assert {unordered_digest([output]) for output in outputs} == {unordered_digest([lines])}, f"{self.name} returned other lines than were produced"
 
     def count(self, topic: str, partitions: int) -> int:
         return sum(int(line.split()[-1]) for line in kcat(self.address, "-Q", *(f"-t{topic}:{n}:-1" for n in range(partitions))).splitlines())
@@ -96,7 +99,8 @@ def report(servers: list[Server], cases: list[str]) -> None:
     print("| Case | " + " | ".join(server.name for server in servers) + " | Ratio, aim 1 |")
     for case in cases:
         rates = [statistics.median(server.rates[case][1:]) for server in servers]
-        cells = [f"{rate:,.0f} records/s, {statistics.median(server.cpu_us[case][1:]):.2f} µs of CPU each" for rate, server in zip(rates, servers, strict=True)]
+        cells = [f"{rate:,.0f} records/s ({min(server.rates[case][1:]):,.0f} to {max(server.rates[case][1:]):,.0f}), "
+                 f"{statistics.median(server.cpu_us[case][1:]):.2f} µs of CPU each" for rate, server in zip(rates, servers, strict=True)]
         print(f"| {case} | {' | '.join(cells)} | {rates[0] / rates[-1]:.2f} |")
     print("| peak memory | " + " | ".join(f"{server.running.counter('status', 'VmHWM') / 1024:.0f} MiB" for server in servers) + f" | aim {AIM_MIB} MiB |")
 
@@ -110,7 +114,9 @@ def main() -> None:
     parser.add_argument("--keyed", type=int, default=500_000, help="records of the case `partitions`")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--alone", action="store_true", help="leave out Kafka, to profile")
+    parser.add_argument("--default-queue", action="store_true", help="keep the consumers' default queue, at whose limit they pause")
     options = parser.parse_args()
+    consumer_options = () if options.default_queue else LONG_QUEUE
     with contextlib.ExitStack() as cleanup:
         directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-kcat-")))
         generator = random.Random(1)  # noqa: S311
@@ -119,11 +125,11 @@ def main() -> None:
         write_keyed_lines(directory / "keyed", sample, options.keyed)
         daemon = cleanup.enter_context(Daemon(options.build, settings=f"{LISTENER}default_partitions = {PARTITIONS}\n", runtime_dir=None)).start()
         assert daemon.process
-        servers = [Server("Sluice", bootstrap(daemon), Running(daemon.process, 0))]
+        servers = [Server("Sluice", bootstrap(daemon), Running(daemon.process, 0), consumer_options)]
         if not options.alone:
             broker = Broker(directory, jvm_options=("-Xms1g",), settings=KAFKA_DEFAULTS, heap="1g")
             cleanup.callback(broker.kill)
-            servers.append(Server("Kafka", broker.address(), Running(broker.process, 0)))
+            servers.append(Server("Kafka", broker.address(), Running(broker.process, 0), consumer_options))
         for server in servers:
             server.create("many", MANY_PARTITIONS)
         for number in range(options.rounds + 1):
