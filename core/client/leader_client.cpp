@@ -40,6 +40,30 @@ Offset compressed_batch_start(Offset from, const node::ReadOutcome& outcome) {
   return is_compressed ? std::clamp(header.base_offset, outcome.prefix_end, from) : from;
 }
 
+// Cuts `outcome` to the entries that fit into the limit after decompression. Returns the leading Kafka batches, unless another batch is
+// among those entries: a partition in which the forms alternate would otherwise be read one batch at a time.
+KafkaBatchRun split_kafka_batches(const ReadRequest& request, node::ReadOutcome& outcome) {
+  if (request.from < outcome.prefix_end) return {};
+  std::vector<entry::SharedEntry>& entries = outcome.entries;
+  auto decoded_end = entries.begin();
+  for (std::uint64_t bytes = 0; decoded_end != entries.end(); ++decoded_end) {
+    bytes += decoded_end->header().inflated_bytes();
+    if (bytes > request.bytes_max && decoded_end != entries.begin()) break;
+  }
+  const auto run_end = std::ranges::find_if(entries, [](const entry::SharedEntry& stored) {
+    return stored.header().kind != entry::EntryKind::kGap && !stored.header().has(entry::flag::kKafkaBatch);
+  });
+  KafkaBatchRun run{.high_watermark = outcome.high_watermark};
+  if (run_end >= decoded_end) {
+    for (const entry::SharedEntry& stored : std::span(entries.begin(), run_end)) {
+      if (stored.header().has(entry::flag::kKafkaBatch)) run.batches.push_back(stored);
+      run.next = stored.header().next_offset;
+    }
+  }
+  entries.erase(decoded_end, entries.end());
+  return run;
+}
+
 }  // namespace
 
 LeaderClient::LeaderClient(node::Node& node) : node_(node), decoder_(std::make_shared<BatchDecoder>()) {}
@@ -82,21 +106,29 @@ void LeaderClient::append(PartitionRef partition, std::optional<View> view, Appe
                           KafkaCodec producer_codec, Completion<LeaderAppend> done) {
   auto draft = std::move(batch).release().records.finish(std::nullopt, node_.compression(partition.group));
   if (!draft) return done(fail(std::move(draft).error()));
-  if (producer) draft->set_producer(*producer);
   if (feature_level() >= metadata::FeatureLevel::kRowBlocks) draft->set_producer_codec(std::to_underlying(producer_codec));
-  node_.append_as_leader(partition.group, view, {*std::move(draft)}, std::move(done));
+  append(partition, view, *std::move(draft), producer, std::move(done));
+}
+
+void LeaderClient::append(PartitionRef partition, std::optional<View> view, entry::EntryDraft draft,
+                          std::optional<ProducerSequence> producer, Completion<LeaderAppend> done) {
+  if (producer) draft.set_producer(*producer);
+  node_.append_as_leader(partition.group, view, {std::move(draft)}, std::move(done));
 }
 
 void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done) {
   auto on_read = [request, decoder = decoder_, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
     if (!outcome) return done(fail(std::move(outcome).error()));
+    KafkaBatchRun stored = request.forwards_kafka_batches ? split_kafka_batches(request, *outcome) : KafkaBatchRun();
     const KafkaCodec codec = main_producer_codec(*outcome);
     ReadRequest whole = request;
     if (request.whole_entries) whole.from = compressed_batch_start(request.from, *outcome);
     auto decode = [whole, decoder, found = *std::move(outcome)]() mutable { return to_read_result(whole, std::move(found), *decoder); };
-    done(LeaderRead{std::move(decode), codec});
+    done(LeaderRead{std::move(decode), codec, std::move(stored)});
   };
-  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max, request.isolation}, std::move(on_read));
+  node_.read_as_leader(partition.group, view,
+                       {request.from, request.bytes_max, request.wait_max, request.isolation, request.forwards_kafka_batches},
+                       std::move(on_read));
 }
 
 void LeaderClient::watch(PartitionRef partition, std::optional<View> view, Offset from, Isolation isolation,

@@ -39,9 +39,17 @@ struct CatalogTopics {
 // Kafka's compression codecs, with their numbers in its protocol.
 enum class KafkaCodec : std::uint8_t { kNone, kGzip, kSnappy, kLz4, kZstd };
 
+// The Kafka batches at the start of a read, in their stored form.
+struct KafkaBatchRun {
+  std::vector<entry::SharedEntry> batches{};  // the first may begin before the read's offset
+  Offset next{};                              // after the batches and any gap that follows them
+  Offset high_watermark{};
+};
+
 struct LeaderRead {
   UndecodedRead decode;
   KafkaCodec producer_codec = KafkaCodec::kNone;  // that of most of the bytes
+  KafkaBatchRun stored{};                         // an alternative to decode(), unless it is empty; it has at least the same records
 };
 
 // The API for a server whose own clients find each partition's primary, as Kafka clients do. No call blocks or is forwarded.
@@ -66,6 +74,9 @@ class LeaderClient {
   // repeated batch is stored once. From feature level 4, reads report `producer_codec` until the batch is compacted.
   void append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
               KafkaCodec producer_codec, Completion<LeaderAppend> done);
+  // The same for a finished batch, such as that of entry::KafkaBatch::build().
+  void append(PartitionRef partition, std::optional<View> view, entry::EntryDraft draft, std::optional<ProducerSequence> producer,
+              Completion<LeaderAppend> done);
   // A primary that has just been replaced may still return committed records with an old high watermark. With `whole_entries`, a batch
   // that its producer compressed is returned from its start, even if those records were trimmed.
   void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done);

@@ -85,6 +85,7 @@ struct ReadRequest {
   bool whole_entries = false;
   bool row_blocks = false;  // the result may have blocks instead of records; `records_max` does not limit them
   Isolation isolation = Isolation::kCommitted;
+  bool forwards_kafka_batches = false;  // only for LeaderClient: fills LeaderRead::stored, for which `bytes_max` counts stored bytes
 };
 
 // A committed record as stored. Views point into `ReadResult::owner`.

@@ -9,32 +9,20 @@
 #include "core/base/mutation.hpp"
 #include "core/entry/block_codec.hpp"
 #include "core/entry/frame.hpp"
+#include "core/entry/kafka_batch.hpp"
 #include "core/entry/row_blocks.hpp"
 
 namespace sluice::entry {
 namespace {
 
-// Any two timestamps have a delta: the arithmetic wraps, and wraps back when it is read.
-std::uint64_t origin_delta(TimestampUs from, TimestampUs to) {
-  return static_cast<std::uint64_t>(to.value()) - static_cast<std::uint64_t>(from.value());
-}
-TimestampUs origin_at(TimestampUs from, std::uint64_t delta) {
-  return TimestampUs{static_cast<std::int64_t>(static_cast<std::uint64_t>(from.value()) + delta)};
-}
-
-// Returns the thread's reusable buffer, or a temporary one for a very large batch. Only pages that are written become resident.
-BatchView::Buffer compression_scratch(std::size_t size) {
-  constexpr std::size_t kReusedBytes = 2U << 20;
-  if (size > kReusedBytes) return BatchView::new_buffer(size);
-  thread_local const BatchView::Buffer kReused = BatchView::new_buffer(kReusedBytes);
-  return kReused;
-}
+using frame::origin_at;
+using frame::origin_delta;
 
 // Returns the codec that was used and the compressed frames, or kNone if compression is not worthwhile.
 std::pair<Codec, ByteVector> compress_frames(Codec codec, Bytes frames, std::uint32_t count, bool has_blocks) {
   if (codec == Codec::kNone || frames.size() < kCompressBytesMin) return {Codec::kNone, {}};
   const std::size_t size_max = frames.size() - frames.size() / 8;
-  const BatchView::Buffer scratch = compression_scratch(size_max);
+  const BatchView::Buffer scratch = codec_scratch(size_max);
   auto size = (has_blocks ? compress_blocks : compress)(codec, frames, {scratch.get(), size_max});
   // The format requires a byte per record, so that repair can bound a segment's offsets by its size. zstd can fall below that.
   if (size && *size < count) {
@@ -209,7 +197,9 @@ Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(st
   Buffer inflated;
   if (header.codec != Codec::kNone) {
     inflated = allocate(header.uncompressed_bytes);
-    SLUICE_CHECK(decompress(header.codec, entry.body().first(header.messages_bytes), {inflated.get(), header.uncompressed_bytes}));
+    const MutableBytes frames(inflated.get(), header.uncompressed_bytes);
+    SLUICE_CHECK(header.has(flag::kKafkaBatch) ? KafkaBatch::expand(entry, frames)
+                                               : decompress(header.codec, entry.body().first(header.messages_bytes), frames));
   }
   BatchView batch(entry, std::move(inflated));
   const Bytes frames = batch.frames_;

@@ -98,7 +98,8 @@ class BatchView {
   using Buffer = std::shared_ptr<std::byte[]>;
   [[nodiscard]] static Buffer new_buffer(std::size_t size);
 
-  // Decompresses the entry and expands its row blocks, into memory from `allocate`. Errors: entry.bad_shape, entry.bad_record.
+  // Decompresses the entry and expands its row blocks or Kafka records, into memory from `allocate`. Errors: entry.bad_shape,
+  // entry.bad_record.
   [[nodiscard]] static Result<BatchView> parse(const EntryView& entry, Buffer (*allocate)(std::size_t) = new_buffer);
   // Skips decompression and checks. `inflated` comes from an earlier parse() of the same entry, which has no row blocks.
   [[nodiscard]] static BatchView from_inflated(const EntryView& entry, Buffer inflated) { return {entry, std::move(inflated)}; }

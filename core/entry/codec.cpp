@@ -36,6 +36,8 @@ std::optional<std::size_t> call_lz4(int (*function)(const char*, char*, int, int
   return size <= 0 ? std::nullopt : std::optional(static_cast<std::size_t>(size));
 }
 
+}  // namespace
+
 std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output) {
   // libzstd would also decode its legacy formats, and several concatenated frames.
   if (input.size() < sizeof(std::uint32_t) || load_le<std::uint32_t>(input.data()) != ZSTD_MAGICNUMBER) return std::nullopt;
@@ -44,7 +46,11 @@ std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output) {
   return zstd_size(ZSTD_decompressDCtx(context, output.data(), output.size(), input.data(), input.size()));
 }
 
-}  // namespace
+std::shared_ptr<std::byte[]> codec_scratch(std::size_t size) {
+  if (size > kCodecScratchBytes) return std::make_unique_for_overwrite<std::byte[]>(size);
+  thread_local const std::shared_ptr<std::byte[]> kReused = std::make_unique_for_overwrite<std::byte[]>(kCodecScratchBytes);
+  return kReused;
+}
 
 std::string_view to_string(Codec codec) {
   switch (codec) {

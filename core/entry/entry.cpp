@@ -120,6 +120,11 @@ Result<void> check_compressed_sizes(const EntryHeader& h) {
                                            h.message_count, h.messages_bytes, h.uncompressed_bytes, kEntryBytesMax));
 }
 
+bool is_valid_kafka_batch(const EntryHeader& h) {
+  return h.codec == Codec::kZstd && (h.flags & flag::kProducerCodec) == flag::kProducerZstd && h.messages_bytes > kKafkaBatchPrefixBytes &&
+         !h.has(flag::kRowBlocks | flag::kImported | flag::kOriginTime);
+}
+
 // The fields that belong together, by kind. The offsets of a kind that holds no messages stand still.
 Result<void> check_shape(const EntryHeader& h) {
   const std::size_t body = h.size - kEntryHeaderBytes;
@@ -137,6 +142,7 @@ Result<void> check_shape(const EntryHeader& h) {
   const std::uint64_t offsets = h.next_offset - h.base_offset;
   if (h.has(flag::kRowBlocks) && (h.kind != EntryKind::kMessages || h.has(flag::kImported | flag::kOriginTime)))
     return fail(Errc::kBadShape, "only an ordinary batch can hold row blocks");
+  if (h.has(flag::kKafkaBatch) && !is_valid_kafka_batch(h)) return fail(Errc::kBadShape, "the entry is not a valid Kafka batch");
   if (h.kind == EntryKind::kMessages) {
     const std::size_t record_bytes_min = h.has(flag::kRowBlocks) ? 1 : kMessageHeaderBytes;
     const std::size_t frames = h.codec == Codec::kNone ? h.messages_bytes : h.uncompressed_bytes;

@@ -41,10 +41,13 @@ inline constexpr std::uint16_t kRowBlocks = 1u << 6;
 // Needs feature level 4. These bits hold Kafka's number of the codec that the batch's producer used.
 inline constexpr unsigned kProducerCodecShift = 7;
 inline constexpr std::uint16_t kProducerCodec = 7u << kProducerCodecShift;
+inline constexpr std::uint16_t kProducerZstd = 4u << kProducerCodecShift;
 // Needs feature level 5. The batch belongs to its producer's open transaction.
 inline constexpr std::uint16_t kTransactional = 1u << 10;
-inline constexpr std::uint16_t kAll =
-    kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks | kProducerCodec | kTransactional;
+// Needs feature level 6. The batch holds a Kafka producer's compressed records instead of frames; see kafka_batch.hpp.
+inline constexpr std::uint16_t kKafkaBatch = 1u << 11;
+inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks |
+                                      kProducerCodec | kTransactional | kKafkaBatch;
 }  // namespace flag
 
 // Identifies a batch of an idempotent Kafka producer. No field is negative.
@@ -91,6 +94,10 @@ struct EntryHeader {
   // The entry's size once its frames are decompressed.
   [[nodiscard]] std::size_t inflated_bytes() const {
     return codec == Codec::kNone ? stored_bytes() : round_up(std::size_t{size} - messages_bytes + uncompressed_bytes, kEntryAlignment);
+  }
+  // What the entry counts towards the byte limit of a read by offset.
+  [[nodiscard]] std::size_t read_bytes(bool forwards_kafka_batches) const {
+    return forwards_kafka_batches && has(flag::kKafkaBatch) ? stored_bytes() : inflated_bytes();
   }
   friend bool operator==(const EntryHeader&, const EntryHeader&) = default;
 };
@@ -186,6 +193,7 @@ class EntryDraft {
 
  private:
   friend class BatchBuilder;
+  friend struct KafkaBatch;
   // Hashes the body and pads it.
   [[nodiscard]] static EntryDraft complete(EntryHeader header, ByteVector bytes);
   EntryDraft(EntryHeader header, ByteVector bytes) : header_(header), bytes_(std::move(bytes)) {}

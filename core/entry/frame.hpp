@@ -34,6 +34,15 @@ struct Sizes {
   [[nodiscard]] std::size_t record() const { return std::size_t{key} + payload + headers; }
   [[nodiscard]] std::size_t frame() const { return kMessageHeaderBytes + record(); }
 };
+
+// Any two timestamps have a delta: the arithmetic wraps, and wraps back when it is read.
+[[nodiscard]] inline std::uint64_t origin_delta(TimestampUs from, TimestampUs to) {
+  return static_cast<std::uint64_t>(to.value()) - static_cast<std::uint64_t>(from.value());
+}
+[[nodiscard]] inline TimestampUs origin_at(TimestampUs from, std::uint64_t delta) {
+  return TimestampUs{static_cast<std::int64_t>(static_cast<std::uint64_t>(from.value()) + delta)};
+}
+
 // Returns the end of the copy. With libstdc++ 12, std::ranges::copy is a loop over the bytes.
 inline std::byte* put(std::byte* to, Bytes bytes) {
   if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());

@@ -14,6 +14,7 @@ inline constexpr std::size_t kStateSectionBytesMax = (1u << 20) + (4u << 10);  /
 
 inline constexpr std::size_t kEntryHeaderBytes = 192;
 inline constexpr std::size_t kMessageHeaderBytes = 48;
+inline constexpr std::size_t kKafkaBatchPrefixBytes = 32;
 inline constexpr std::size_t kEntryAlignment = 8;
 
 }  // namespace sluice::entry

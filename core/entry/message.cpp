@@ -18,13 +18,17 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   if (size > kRecordBytesMax) {
     return fail(Errc::kRecordTooLarge, fmt::format("the record has {} bytes; at most {} are allowed", size, kRecordBytesMax));
   }
+  const std::size_t begin = out.size();
+  out.resize(begin + kMessageHeaderBytes + size);
+  store_message(out.data() + begin, record, deltas);
+  return {};
+}
+
+void store_message(std::byte* at, const RecordView& record, FrameDeltas deltas) {
   const Bytes key = record.key.value_or(Bytes{});
   const Bytes payload = record.payload.value_or(Bytes{});
   const Bytes headers = record.headers.encoded();
 
-  const std::size_t begin = out.size();
-  out.resize(begin + kMessageHeaderBytes + size);
-  std::byte* const at = out.data() + begin;
   store_le(at + frame::kOffsetDelta, deltas.offset);
   store_le(at + frame::kSchemaId, record.schema_id);
   store_le(at + frame::kTimestampDelta, deltas.timestamp);
@@ -39,7 +43,6 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   store_le(at + frame::kReserved, std::uint8_t{0});
 
   frame::put(frame::put(frame::put(at + kMessageHeaderBytes, key), payload), headers);
-  return {};
 }
 
 Result<Message> decode_message(Bytes bytes) {

@@ -24,6 +24,8 @@ struct FrameDeltas {
 
 // Appends one frame. Errors: entry.record_too_large; nothing was appended then.
 [[nodiscard]] Result<void> append_message(ByteVector& out, const RecordView& record, FrameDeltas deltas);
+// Writes one frame of frame_bytes(record) bytes, whatever the record's size.
+void store_message(std::byte* at, const RecordView& record, FrameDeltas deltas);
 
 struct Message {
   FrameDeltas deltas;

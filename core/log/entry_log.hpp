@@ -102,6 +102,7 @@ struct ReadRequest {
   Op up_to;                            // the reader's commit: nothing beyond is returned
   std::uint64_t bytes_max = 1u << 20;  // after decompression; at least one entry is returned even if larger
   std::optional<ReadCursor> cursor;
+  bool forwards_kafka_batches = false;  // `bytes_max` counts the stored size of a Kafka batch
 };
 
 struct ReadResult {

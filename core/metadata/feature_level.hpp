@@ -15,8 +15,9 @@ enum class FeatureLevel : std::uint16_t {
   kStatePatches = 3,  // release 0.3: a source state may be a patch to the previous one
   kRowBlocks = 4,     // release 0.4: a batch may hold row blocks
   kTransactions = 5,  // release 0.5: Kafka transactions
+  kKafkaBatches = 6,  // release 0.6: a batch may hold a Kafka producer's zstd data
 };
-inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kTransactions;
+inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kKafkaBatches;
 
 [[nodiscard]] constexpr std::uint16_t format_as(FeatureLevel level) {
   return static_cast<std::uint16_t>(level);

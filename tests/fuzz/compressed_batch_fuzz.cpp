@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Compresses the input as a batch and reads it back. Then corrupts the entry, repairs its checksums, and decodes it again.
-// Input: codec u8, four times {position u16, mask u8}, payload.
+// Input: codec u8 (bit 1: the payload is a Kafka producer's zstd frame with as many records as the higher bits say),
+// four times {position u16, mask u8}, payload.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "core/base/checksum.hpp"
 #include "core/entry/batch.hpp"
+#include "core/entry/kafka_batch.hpp"
 
 namespace sluice::entry {
 namespace {
@@ -32,6 +34,17 @@ ByteVector round_trip(Codec codec, Bytes payload) {
   return {entry.view.bytes().begin(), entry.view.bytes().begin() + entry.header().size};
 }
 
+// Returns no bytes if the batch is not kept.
+ByteVector keep_kafka_batch(std::uint32_t count, Bytes frame) {
+  auto built = KafkaBatch::build(frame, count, 1000, {});
+  if (!built) return {};
+  EntryStamp stamp{};
+  stamp.op = Op(1);
+  const SharedEntry entry = std::move(built->draft).stamp(stamp);
+  SLUICE_ASSERT(BatchView::parse(EntryView::verify(entry.view.bytes()).value()).has_value());
+  return {entry.view.bytes().begin(), entry.view.bytes().begin() + entry.header().size};
+}
+
 void store_checksum(std::byte* to, Bytes of) {
   const U128 sum = xxh3_128(of);
   store_le(to, sum.low);
@@ -45,7 +58,10 @@ void fuzz(Bytes input) {
   const auto direct = decompress(codec, input.subspan(kControlBytes), output);
   SLUICE_ASSERT(direct || direct.error().is(Errc::kBadShape));
 
-  ByteVector bytes = round_trip(codec, input.subspan(kControlBytes));
+  const auto mode = static_cast<std::uint32_t>(input[0]);
+  ByteVector bytes =
+      (mode & 2) != 0 ? keep_kafka_batch(mode >> 2, input.subspan(kControlBytes)) : round_trip(codec, input.subspan(kControlBytes));
+  if (bytes.empty()) return;
   for (std::size_t at = 1; at < kControlBytes; at += 3)
     bytes[kFirstSizeField + load_le<std::uint16_t>(&input[at]) % (bytes.size() - kFirstSizeField)] ^= input[at + 2];
   store_checksum(&bytes[16], Bytes(bytes).subspan(kEntryHeaderBytes));

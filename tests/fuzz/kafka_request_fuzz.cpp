@@ -80,16 +80,22 @@ void check_requests(const RequestHeader& header) {
   (check_request<Requests>(header), ...);
 }
 
-// Stores the batch and fetches it again.
+// Stores the batch and fetches it again. A batch that was kept must have the same records whether it is forwarded or converted.
+// NOLINTNEXTLINE(misc-no-recursion): the second call gets a converted batch.
 ByteVector refetch(ProducedBatch batch) {
   entry::EntryStamp stamp{};
   stamp.op = Op(1);
-  const entry::SharedEntry stored = std::move(batch.records).release().records.finish().value().stamp(stamp);
-  const entry::BatchView view = entry::BatchView::parse(stored.view).value();
+  entry::EntryDraft draft = batch.kept ? *std::move(batch.kept) : std::move(batch.records).release().records.finish().value();
+  const entry::SharedEntry stored = std::move(draft).stamp(stamp);
+  const entry::BatchView view = entry::BatchView::parse(entry::EntryView::verify(stored.view.bytes()).value()).value();
   client::ReadResult read{.next = view.next_offset()};
   for (const entry::PositionedRecord record : view) read.records.push_back({record.offset, record.timestamp, record.record});
   ByteVector out;
   if (encode_batches(out, Offset(0), read, {.bytes_max = SIZE_MAX}) != read.next) std::abort();
+  if (batch.kept) {
+    ByteVector forwarded;
+    if (forward_batches(forwarded, {&stored, 1}, {}) != 1 || refetch(decode_batch(forwarded, {}).value()) != out) std::abort();
+  }
   return out;
 }
 
@@ -105,12 +111,12 @@ void check_batch(Bytes input) {
   store_be(&bytes[23], count - 1);
   store_be(&bytes[57], count);
   store_be(&bytes[17], ~crc32_iscsi(reinterpret_cast<unsigned char*>(&bytes[21]), narrow<int>(bytes.size() - 21), UINT32_MAX));
-  auto batch = decode_batch(bytes, {});
+  auto batch = decode_batch(bytes, {.keeps_zstd = true});
   if (!batch) return;
   const ByteVector fetched = refetch(*std::move(batch));
   ByteVector compressed = fetched;
   compress_batches(compressed, static_cast<KafkaCodec>(input.size() % 5));
-  if (refetch(decode_batch(compressed, {}).value()) != fetched) std::abort();
+  if (refetch(decode_batch(compressed, {.keeps_zstd = true}).value()) != fetched) std::abort();
 }
 
 }  // namespace

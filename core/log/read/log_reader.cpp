@@ -89,8 +89,12 @@ void LogReader::scan(const ScanRequest& request, const std::optional<ReadCursor>
 }
 
 void LogReader::read(const ReadRequest& request, Completion<ReadResult> done) {
-  const ScanRequest wanted{std::nullopt, request.from, std::min(request.up_to, tail_.head().op), request.bytes_max,
-                           io_.options().compressed};
+  const ScanRequest wanted{std::nullopt,
+                           request.from,
+                           std::min(request.up_to, tail_.head().op),
+                           request.bytes_max,
+                           io_.options().compressed,
+                           request.forwards_kafka_batches};
   if (auto readable = check_readable(wanted); !readable) return done(fail(std::move(readable).error()));
   if (request.from >= tail_.head().next_offset) return done(make_read_result(request.from, {}));
   if (tail_.is_cached(request.from)) return done(make_read_result(request.from, tail_.read_cached(wanted)));

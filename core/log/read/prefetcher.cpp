@@ -33,7 +33,7 @@ bool Prefetcher::try_read(const ReadRequest& request, Op up_to, Completion<ReadR
     return true;
   }
   Entries entries;
-  if (piece->holds(request.from)) entries = piece->take(up_to, request.bytes_max);
+  if (piece->holds(request.from)) entries = piece->take(up_to, request.bytes_max, request.forwards_kafka_batches);
   if (entries.empty()) {
     reader->drop_pieces();
     return false;

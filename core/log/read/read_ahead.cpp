@@ -14,13 +14,14 @@ bool AheadPiece::holds(Offset offset) const {
   return (header.base_offset <= offset && offset < header.next_offset) || SLUICE_MUTATED(kAheadLeavesOut);
 }
 
-std::vector<entry::SharedEntry> AheadPiece::take(Op up_to, std::uint64_t bytes_max) {
+std::vector<entry::SharedEntry> AheadPiece::take(Op up_to, std::uint64_t bytes_max, bool forwards_kafka_batches) {
   const std::size_t begin = taken_;
   std::uint64_t bytes = 0;
   for (; taken_ < entries.size(); ++taken_) {
     const entry::EntryHeader& header = entries[taken_].header();
-    if (header.op > up_to || (taken_ != begin && bytes + header.inflated_bytes() > bytes_max)) break;
-    bytes += header.inflated_bytes();
+    const std::size_t weight = header.read_bytes(forwards_kafka_batches);
+    if (header.op > up_to || (taken_ != begin && bytes + weight > bytes_max)) break;
+    bytes += weight;
   }
   if (begin == 0 && is_used_up()) {
     taken_ = 0;

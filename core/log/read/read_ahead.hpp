@@ -45,7 +45,7 @@ class AheadPiece {
   // Whether the next entry holds the offset. What does not begin where the reader is would leave something out.
   [[nodiscard]] bool holds(Offset offset) const;
   // The next entries, at least one, up to the op.
-  [[nodiscard]] std::vector<entry::SharedEntry> take(Op up_to, std::uint64_t bytes_max);
+  [[nodiscard]] std::vector<entry::SharedEntry> take(Op up_to, std::uint64_t bytes_max, bool forwards_kafka_batches);
   [[nodiscard]] bool is_used_up() const { return taken_ == entries.size(); }
 
   std::vector<entry::SharedEntry> entries;

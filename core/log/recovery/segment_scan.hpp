@@ -37,10 +37,11 @@ struct ScanRequest {
   Op up_to;
   std::uint64_t bytes_max = 0;  // at least one entry
   bool compressed = false;      // see LogOptions
+  bool forwards_kafka_batches = false;
 
   // Replication reads by op and sends entries as stored. Consumers read by offset and decompress them.
   [[nodiscard]] std::size_t weight_of(const entry::EntryHeader& header) const {
-    return from_op ? header.stored_bytes() : header.inflated_bytes();
+    return from_op ? header.stored_bytes() : header.read_bytes(forwards_kafka_batches);
   }
 };
 struct ScanResult {

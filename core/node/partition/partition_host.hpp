@@ -61,8 +61,11 @@ struct ReadRequest {
   std::uint64_t bytes_max = 1ULL << 20;   // after decompression; at least one entry is returned even if larger
   std::chrono::milliseconds wait_max{0};  // waits for the stable offset to pass `from`, whatever the isolation
   partition::Isolation isolation = partition::Isolation::kCommitted;
+  bool forwards_kafka_batches = false;  // as in log::ReadRequest
 
-  [[nodiscard]] ReadRequest without_wait() const { return {.from = from, .bytes_max = bytes_max, .isolation = isolation}; }
+  [[nodiscard]] ReadRequest without_wait() const {
+    return {.from = from, .bytes_max = bytes_max, .isolation = isolation, .forwards_kafka_batches = forwards_kafka_batches};
+  }
 };
 struct ReadOutcome {
   // Batches and gaps in order, or one block of the compacted prefix. The first may begin before `from`. A gap stands in for each

@@ -58,7 +58,11 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
 
 void PartitionHost::read_now(const ReadRequest& request, Completion<ReadOutcome> done) {
   if (request.from < state_.prefix().end) return read_prefix(request, std::move(done));
-  log::ReadRequest from_log{.from = request.from, .up_to = group_.commit(), .bytes_max = request.bytes_max, .cursor = std::nullopt};
+  log::ReadRequest from_log{.from = request.from,
+                            .up_to = group_.commit(),
+                            .bytes_max = request.bytes_max,
+                            .cursor = std::nullopt,
+                            .forwards_kafka_batches = request.forwards_kafka_batches};
   const auto cursor = std::ranges::find(cursors_, request.from, &log::ReadCursor::offset);
   if (cursor != cursors_.end()) from_log.cursor = *cursor;
   const Offset high_watermark = readable_end(request);

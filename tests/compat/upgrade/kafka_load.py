@@ -31,7 +31,7 @@ class KeyedProducer(KafkaClient):
 
     def __init__(self, cluster):
         cluster.nodes[0].create_topic("s/c", cleanup="compact", tombstone_age_ms=1000)
-        super().__init__(cluster, "-P", "-t", "s.c", "-K:", "-Z", "-X", "enable.idempotence=true", stdin=subprocess.PIPE)
+        super().__init__(cluster, "-P", "-t", "s.c", "-K:", "-Z", "-zzstd", "-X", "enable.idempotence=true", stdin=subprocess.PIPE)
         self.sent, self.done = [], threading.Event()
         self.thread = threading.Thread(target=self.write, daemon=True)
         self.thread.start()

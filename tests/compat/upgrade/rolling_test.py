@@ -24,7 +24,7 @@ from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
-NEWEST_LEVEL = 5
+NEWEST_LEVEL = 6
 RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9", "d7eadeb5")
 RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
@@ -454,8 +454,8 @@ class From159045b9(WithJobFile, NoDowngrade):
         self.transactions.commit()
 
 
-class FromD7eadeb5(WithJobFile):
-    """The load includes transactions. Both releases have the same feature level, so a rollback stays possible."""
+class FromD7eadeb5(WithJobFile, NoDowngrade):
+    """The load includes transactions. The keyed producer's zstd batches are stored unconverted from the new level on."""
 
     client_types = (*WithJobFile.client_types, TransactionalProducer)
     edition, level = "edition = 3", 5

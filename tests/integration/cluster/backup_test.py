@@ -107,7 +107,7 @@ class Backups(ClusterTest):
             stored = {(it["partition"], it["offset"]): it["payload"] for index in range(PARTITIONS) for it in node.records("s/t", index)}
             for partition, offset, payloads in acknowledged:
                 self.assertEqual([stored.get((partition, offset + i)) for i in range(len(payloads))], payloads)
-            self.assertEqual(node.get("cluster")["feature_level"], 5)
+            self.assertEqual(node.get("cluster")["feature_level"], 6)
         self.assert_everywhere("s/gen", self.cluster.generated(len(generated) + 10))
         eventually(lambda: n1.delivered("drain") == len(generated) + 10, "the sink")
         self.assertTrue(n1.get("connectors/drain/audit")["consistent"])

@@ -29,7 +29,7 @@ class Membership(ClusterTest):
         for node in n1, n2, n3:
             node.start()
             if node is not n1:
-                eventually(lambda node=node: node.get("cluster")["feature_level"] == 5, "the feature level")
+                eventually(lambda node=node: node.get("cluster")["feature_level"] == 6, "the feature level")
                 self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
 
     def test_feature_level_of_a_standalone_node_reaches_the_grown_cluster(self):
@@ -46,7 +46,7 @@ class Membership(ClusterTest):
             node.cli("cluster", "grow")
         self.cluster.start()
         for node in self.nodes:
-            self.assertEqual(node.get("cluster")["feature_level"], 5)
+            self.assertEqual(node.get("cluster")["feature_level"], 6)
             self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
 
     def test_concurrent_retention_changes_all_take_effect_at_level_one(self):
@@ -81,12 +81,12 @@ class Membership(ClusterTest):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n3' has not stored the level", refusal)
         self.assertIn("the upgrade is unfinished", refusal)
-        eventually(lambda: "level 5 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
+        eventually(lambda: "level 6 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
         self.assertEqual(n1.get("cluster")["feature_level"], 1)
         obstacle.rmdir()
         eventually(lambda: n1.post("cluster/upgrade"), "the upgrade")
         self.cluster.await_health()
-        self.assertEqual(n3.get("cluster")["feature_level"], 5)
+        self.assertEqual(n3.get("cluster")["feature_level"], 6)
 
     def grow_from(self, first):
         self.cluster.configure()

@@ -35,7 +35,7 @@ class Operating(ClusterTest):
         self.cluster.start()
         eventually(lambda: self.nodes[0].post("cluster/upgrade"), "the upgrade")
         for node in self.nodes:
-            eventually(lambda node=node: node.get("cluster")["feature_level"] == 5, "feature level 5")
+            eventually(lambda node=node: node.get("cluster")["feature_level"] == 6, "feature level 6")
 
     def instances(self, key):
         """The nodes that have a running instance."""

@@ -57,6 +57,7 @@ std::string flag_names(const entry::EntryHeader& header) {
   if (header.has(entry::flag::kHasClient)) out += "client ";
   if (header.has(entry::flag::kHasProducer)) out += "producer ";
   if (header.has(entry::flag::kRowBlocks)) out += "blocks ";
+  if (header.has(entry::flag::kKafkaBatch)) out += "kafka ";
   if (header.has(entry::flag::kTransactional)) out += "transactional ";
   if (!out.empty()) out.pop_back();
   return out;

@@ -5,6 +5,7 @@
 #include "core/entry/message.hpp"
 #include "runtime/modules/kafka_api/broker/existing_topic.hpp"
 #include "runtime/modules/kafka_api/broker/fetch_session.hpp"
+#include "runtime/modules/kafka_api/handlers/configured_codec.hpp"
 #include "runtime/modules/kafka_api/handlers/handlers.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/fetch.hpp"
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
@@ -39,14 +40,6 @@ std::size_t fetch_limit(std::int32_t bytes) {
 // The size of one more response, while the others hold `used` bytes.
 std::size_t fetch_share(std::size_t used) {
   return std::clamp((kResponsesBytesTarget - std::min(used, kResponsesBytesTarget)) / 8, kFetchShareMin, kFetchBytesMax);
-}
-
-// Returns nothing if the topic leaves the choice to its producers.
-std::optional<KafkaCodec> configured_codec(const client::TopicOptions& options) {
-  constexpr std::array<std::string_view, 5> kNames{"uncompressed", "gzip", "snappy", "lz4", "zstd"};
-  const auto config = options.kafka_configs.find("compression.type");
-  const auto* name = config == options.kafka_configs.end() ? kNames.end() : std::ranges::find(kNames, config->second);
-  return name == kNames.end() ? std::nullopt : std::optional(static_cast<KafkaCodec>(name - kNames.begin()));
 }
 
 // A thread's large record buffers between fetches. The allocator would return them to the system, and each fetch would fault them in again.
@@ -113,7 +106,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     std::size_t bytes_max = 0;
     KafkaCodec producer_codec = KafkaCodec::kNone;
     ByteVector records{};
-    bool skipped_gap = false;  // `from` has moved past offsets without records
+    bool has_converted = false;  // some of `records` are not stored Kafka batches
+    bool skipped_gap = false;    // `from` has moved past offsets without records
     // A shard writes these two.
     Result<client::OffsetBounds> bounds{};
     std::optional<Result<client::LeaderRead>> read{};
@@ -247,8 +241,12 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
           std::max<std::size_t>(std::min(left_of(part.bytes_max, part.records.size()), left_of(bytes_max_, bytes_)), 1);
       planned += std::max(bytes, bytes_max_ / kReadsAtOnceMax);
       ++in_flight_;
-      const client::ReadRequest request{
-          .from = part.from, .records_max = UINT32_MAX, .bytes_max = bytes, .whole_entries = true, .isolation = isolation()};
+      const client::ReadRequest request{.from = part.from,
+                                        .records_max = UINT32_MAX,
+                                        .bytes_max = bytes,
+                                        .whole_entries = true,
+                                        .isolation = isolation(),
+                                        .forwards_kafka_batches = accepts_zstd(part)};
       broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::LeaderRead> read) {
         part.read = std::move(read);
         self->arrive(&Fetch::encode_reads);
@@ -262,6 +260,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       Part& part = parts_[i];
       if (is_full_ || i > next_part_) part.read.reset();
       if (!part.read) continue;
+      if (*part.read && can_forward(part, (*part.read)->stored)) {
+        forward(part, (*part.read)->stored);
+        part.read.reset();
+        continue;
+      }
       Result<client::ReadResult> read = *part.read ? (*part.read)->decode() : fail(part.read->error());
       if (read && !read->records.empty() && part.records.empty()) part.producer_codec = (*part.read)->producer_codec;
       part.read.reset();
@@ -285,8 +288,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   static bool ends_on_marker(const Part& part, const client::ReadResult& read) {
-    const Offset records_end = read.records.empty() ? part.from : read.records.back().offset.next();
-    return part.bounds->ends_with_marker && records_end < part.bounds->end && read.next >= part.bounds->end;
+    return ends_on_marker(part, read.records.empty() ? part.from : read.records.back().offset.next(), read.next);
+  }
+  static bool ends_on_marker(const Part& part, Offset records_end, Offset read_end) {
+    return part.bounds->ends_with_marker && records_end < part.bounds->end && read_end >= part.bounds->end;
   }
 
   // Kafka Streams, Connect and Spark wait until their position reaches the end offset.
@@ -335,25 +340,64 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     const Offset start = is_compressed && bytes_ == 0 ? std::min(part.bounds->first, part.from) : part.from;
     read.records.erase(read.records.begin(), std::ranges::lower_bound(read.records, start, {}, &client::LogRecord::offset));
     const std::size_t first_batch_max = is_compressed ? share_ : std::min(share_, kFirstBatchBytesMax);
-    const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
-                                .at_least_one = bytes_ == 0,
-                                .first_batch_bytes_max = bytes_ == 0 ? first_batch_max : 0,
-                                .whole_batches = is_compressed,
-                                .log_append_time = part.log_append_time,
-                                .leader_epoch = leader_epoch(part.view)};
+    EncodeOptions options = encode_options(part);
+    options.first_batch_bytes_max = bytes_ == 0 ? first_batch_max : 0;
+    options.whole_batches = is_compressed;
     std::size_t decoded = 0;
     for (const client::LogRecord& record : read.records) decoded += entry::frame_bytes(record.record);
     if (before == 0) part.records = SpareFetchBuffers::of_this_thread().take(std::min(decoded, options.bytes_max));
     const Offset next = encode_batches(part.records, part.from, read, options);
     bytes_ += part.records.size() - before;
-    part.bounds->next = std::max(part.bounds->next, read.high_watermark);
-    if (!read.records.empty() && read.next > part.bounds->end) {
-      part.bounds->end = read.next;
-      part.bounds->ends_with_marker = false;
-    }
-    has_news_ = has_news_ || next != part.from;
     decoded_bytes_ += decoded;
-    const bool was_cut = next < read.next;
+    part.has_converted = true;
+    if (!read.records.empty()) extend_end(part, read.next);
+    advance(part, next, read.next, read.high_watermark, options);
+  }
+
+  // A batch is converted if some of its records were deleted, or if it exceeds the memory for this response.
+  [[nodiscard]] bool can_forward(const Part& part, const client::KafkaBatchRun& run) const {
+    if (run.batches.empty()) return false;
+    const entry::EntryHeader& first = run.batches.front().header();
+    return first.base_offset >= part.bounds->first && first.stored_bytes() <= share_;
+  }
+
+  void forward(Part& part, const client::KafkaBatchRun& run) {
+    const std::size_t before = part.records.size();
+    const EncodeOptions options = encode_options(part);
+    if (before == 0) {
+      std::size_t stored = 0;
+      for (const entry::SharedEntry& batch : run.batches) stored += batch.header().stored_bytes();
+      part.records = SpareFetchBuffers::of_this_thread().take(std::min(stored, options.bytes_max));
+      part.producer_codec = KafkaCodec::kZstd;
+    }
+    const std::size_t count = forward_batches(part.records, run.batches, options);
+    bytes_ += part.records.size() - before;
+    const Offset records_end = run.batches.back().header().next_offset;
+    const bool reaches_marker = ends_on_marker(part, records_end, run.next);
+    extend_end(part, records_end);
+    advance(part, count == 0 ? part.from : run.batches[count - 1].header().next_offset, records_end, run.high_watermark, options);
+    if (reaches_marker && part.from == records_end) add_marker(part, part.bounds->end);
+  }
+
+  [[nodiscard]] EncodeOptions encode_options(const Part& part) const {
+    return {.bytes_max = std::min(part.bytes_max, part.records.size() + left_of(bytes_max_, bytes_)),
+            .at_least_one = bytes_ == 0,
+            .log_append_time = part.log_append_time,
+            .leader_epoch = leader_epoch(part.view)};
+  }
+
+  // A read can find records that are newer than the bounds.
+  static void extend_end(Part& part, Offset records_end) {
+    if (records_end <= part.bounds->end) return;
+    part.bounds->end = records_end;
+    part.bounds->ends_with_marker = false;
+  }
+
+  // The response now covers the offsets below `next`, of a read that ended at `read_end`.
+  void advance(Part& part, Offset next, Offset read_end, Offset high_watermark, const EncodeOptions& options) {
+    part.bounds->next = std::max(part.bounds->next, high_watermark);
+    has_news_ = has_news_ || next != part.from;
+    const bool was_cut = next < read_end;
     is_full_ = is_full_ || (was_cut && options.bytes_max < part.bytes_max) || bytes_ >= bytes_max_ || decoded_bytes_ >= kDecodedBytesMax;
     is_due_ = is_due_ || was_cut || is_full_;
     part.from = next;
@@ -396,10 +440,14 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     return codec == KafkaCodec::kZstd && call_.version < kZstdFetchVersion ? KafkaCodec::kNone : codec;
   }
 
+  [[nodiscard]] bool accepts_zstd(const Part& part) const {
+    return part.codec.value_or(KafkaCodec::kZstd) == KafkaCodec::kZstd && call_.version >= kZstdFetchVersion;
+  }
+
   // A large part would hold up the thread's other connections.
   void compress(Part& part) {
     const KafkaCodec codec = sent_codec(part);
-    if (codec == KafkaCodec::kNone) return;
+    if (codec == KafkaCodec::kNone || !part.has_converted) return;
     if (part.records.size() < kParallelBytesMin) return compress_batches(part.records, codec);
     ++in_flight_;
     broker_.run_parallel([self = shared_from_this(), &part, codec] {

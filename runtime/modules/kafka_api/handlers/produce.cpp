@@ -9,6 +9,7 @@
 #include "runtime/modules/kafka_api/broker/existing_topic.hpp"
 #include "runtime/modules/kafka_api/broker/pending_response.hpp"
 #include "runtime/modules/kafka_api/counters.hpp"
+#include "runtime/modules/kafka_api/handlers/configured_codec.hpp"
 #include "runtime/modules/kafka_api/handlers/handlers.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/produce.hpp"
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
@@ -96,6 +97,11 @@ class Production {
     return {};
   }
 
+  [[nodiscard]] bool keeps_zstd(const client::TopicOptions& options) const {
+    return broker_.log.feature_level() >= metadata::FeatureLevel::kKafkaBatches && options.compression != entry::Codec::kNone &&
+           configured_codec(options).value_or(KafkaCodec::kZstd) == KafkaCodec::kZstd;
+  }
+
   Outcome<ProducedBatch> decode(const client::TopicOptions& options, Bytes records) {
     if (options.batch_bytes_max && records.size() > *options.batch_bytes_max) {
       return refuse(ErrorCode::kMessageTooLarge,
@@ -115,10 +121,11 @@ class Production {
                                         .after_max = limits.timestamp_after,
                                         .allows_zstd = pending_->call.version >= kZstdProduceVersion,
                                         .allows_extended_names = broker_.log.feature_level() >= metadata::FeatureLevel::kRowBlocks,
+                                        .keeps_zstd = keeps_zstd(options),
                                         .refused_records = &refused_records_});
     if (batch && batch->producer && batch->producer->is_transactional && !pending_->call.request.transactional_id)
       return refuse(ErrorCode::kTransactionalIdAuthorizationFailed, "the batch is transactional, but the request has no transactional id");
-    if (batch) bytes_ += batch->records.size_bytes();
+    if (batch) bytes_ += batch->kept ? batch->kept->stored_bytes() : batch->records.size_bytes();
     return batch;
   }
 
@@ -134,6 +141,7 @@ class Production {
       counters->produced_records += stored->next_offset - stored->base_offset;
       if (log_time) result.log_append_time_ms = to_millis(*stored->timestamp);
     };
+    if (batch.kept) return broker_.log.append(led.ref, led.view, *std::move(batch.kept), batch.producer, std::move(done));
     broker_.log.append(led.ref, led.view, std::move(batch.records), batch.producer, batch.codec, std::move(done));
   }
 

@@ -8,6 +8,8 @@
 #include <isa-l/crc.h>
 
 #include "core/base/vector_registers.hpp"
+#include "core/entry/kafka_batch.hpp"
+#include "core/entry/kafka_records.hpp"
 #include "runtime/modules/kafka_api/protocol/decompress.hpp"
 #include "runtime/modules/kafka_api/protocol/wire.hpp"
 
@@ -39,7 +41,6 @@ constexpr std::size_t kCompressedRecordsBytesMin = 128;  // above the size of a 
 constexpr std::int16_t kLogAppendTimeBit = 0x08;
 constexpr int kTransactionalBit = 0x10;
 constexpr int kControlBit = 0x20;
-constexpr std::int64_t kNoTimestamp = -1;
 
 std::uint32_t batch_crc(Bytes batch) {
   const Bytes covered = batch.subspan(batch_at::kAttributes);
@@ -63,34 +64,13 @@ Outcome<void> check_envelope(Bytes bytes) {
   return {};
 }
 
-std::optional<Bytes> read_nullable(Reader& reader) {
-  const std::int64_t size = reader.zigzag();
-  if (size == -1) return std::nullopt;
-  return reader.take(static_cast<std::size_t>(size));
-}
-
-Outcome<void> read_headers(Reader& reader, Headers& headers, bool allows_extended_names) {
-  headers.clear();
-  const std::int64_t count = reader.zigzag();
-  if (count < 0) reader.fail();
-  for (std::int64_t i = 0; i < count && !reader.failed(); ++i) {
-    const auto name = read_nullable(reader);
-    const auto value = read_nullable(reader);
-    if (!name) reader.fail();
-    if (reader.failed()) break;
-    if (!allows_extended_names && is_extended_header_name(as_text(*name)))
-      return invalid_batch(fmt::format("a header name of {} bytes needs feature level 4; run `sluice cluster upgrade`", name->size()));
-    const auto added = headers.add({as_text(*name), value.value_or(Bytes()), !value});
-    if (!added) return invalid_batch(added.error().message());
+Outcome<void> check_header_names(HeadersView headers) {
+  for (const HeaderView header : headers) {
+    if (is_extended_header_name(header.name))
+      return invalid_batch(
+          fmt::format("a header name of {} bytes needs feature level 4; run `sluice cluster upgrade`", header.name.size()));
   }
   return {};
-}
-
-std::optional<TimestampUs> record_time(std::int64_t first, std::int64_t delta, TimestampUs now) {
-  std::int64_t millis = 0;
-  std::int64_t micros = 0;
-  if (__builtin_add_overflow(first, delta, &millis) || __builtin_mul_overflow(millis, 1000, &micros)) return std::nullopt;
-  return millis == kNoTimestamp ? now : known_origin(micros);
 }
 
 Outcome<void> check_record_time(std::uint32_t index, TimestampUs time, const DecodeOptions& options) {
@@ -108,32 +88,71 @@ Outcome<void> check_record_time(std::uint32_t index, TimestampUs time, const Dec
 Outcome<void> add_records(client::AppendBatch& out, Bytes records, std::uint32_t count, std::int64_t first_time,
                           const DecodeOptions& options) {
   out.reserve(entry::kEntryHeaderBytes + records.size() + std::min<std::size_t>(count, records.size() / 7) * entry::kMessageHeaderBytes);
-  Reader all(records);
-  Headers headers;
+  entry::KafkaRecordReader reader(records, options.first_id, first_time);
   Outcome<void> batch;
   for (std::uint32_t i = 0; i < count; ++i) {
-    Reader reader(all.take(static_cast<std::size_t>(all.zigzag())));
-    reader.take(1);
-    const auto time = record_time(first_time, reader.zigzag(), options.now);
-    const std::int64_t offset_delta = reader.zigzag();
-    const auto key = read_nullable(reader);
-    const auto value = read_nullable(reader);
-    if (auto read = read_headers(reader, headers, options.allows_extended_names); !read) return read;
-    if (reader.failed() || !reader.rest().empty() || offset_delta != i) return invalid_batch(fmt::format("record {} is malformed", i));
-    if (!time) return refuse(ErrorCode::kInvalidTimestamp, fmt::format("the timestamp of record {} is out of range; use milliseconds", i));
-    Outcome<void> allowed = check_record_time(i, *time, options);
-    if (!key && options.needs_keys) allowed = invalid_batch(fmt::format("record {} has no key, which a compacted topic requires", i));
+    if (const auto read = reader.next(); !read) return invalid_batch(read.error().message());
+    RecordView record = reader.record();
+    if (!options.allows_extended_names) {
+      if (auto checked = check_header_names(record.headers); !checked) return checked;
+    }
+    if (!reader.millis())
+      return refuse(ErrorCode::kInvalidTimestamp, fmt::format("the timestamp of record {} is out of range; use milliseconds", i));
+    if (!reader.has_timestamp()) record.origin_timestamp = options.now;
+    Outcome<void> allowed = check_record_time(i, record.origin_timestamp, options);
+    if (!record.key && options.needs_keys)
+      allowed = invalid_batch(fmt::format("record {} has no key, which a compacted topic requires", i));
     if (!allowed) {
       // As in Kafka, one wrong timestamp decides the code of the batch.
       if (batch || (batch.error().code != allowed.error().code && allowed.error().code == ErrorCode::kInvalidTimestamp)) batch = allowed;
       if (options.refused_records == nullptr || options.refused_records->size() >= kRefusedRecordsMax) return batch;
       options.refused_records->push_back(narrow<std::int32_t>(i));
     }
-    const auto added = out.add({{options.first_id.low + i, options.first_id.high}, key, value, *time, headers.view()});
+    const auto added = out.add(record);
     if (!added) return refuse(ErrorCode::kMessageTooLarge, added.error().message());
   }
-  if (!all.rest().empty()) return invalid_batch("bytes follow the last record of the batch");
+  if (!reader.at_end()) return invalid_batch("bytes follow the last record of the batch");
   return batch;
+}
+
+// Returns nothing for a batch that must be converted. That includes every batch to refuse, because only add_records() names the records.
+std::optional<entry::EntryDraft> keep_zstd_batch(Bytes records, std::uint32_t count, std::int64_t first_time,
+                                                 const DecodeOptions& options) {
+  auto kept = entry::KafkaBatch::build(records, count, first_time, options.first_id);
+  if (!kept || (options.needs_keys && !kept->has_all_keys)) return std::nullopt;
+  for (const std::int64_t millis : {kept->min_millis, kept->max_millis}) {
+    if (!check_record_time(0, TimestampUs(millis * 1000), options)) return std::nullopt;
+  }
+  if (options.inflated_bytes != nullptr) *options.inflated_bytes += kept->inflated_bytes;
+  return std::move(kept->draft);
+}
+
+struct BatchFields {
+  Offset base;
+  Offset next;
+  std::int64_t first_time;
+  std::int64_t max_time;
+  std::int32_t count;
+  KafkaCodec codec = KafkaCodec::kNone;
+};
+
+// Writes the header and the checksum of a batch whose records are in place.
+void store_batch_header(MutableBytes batch, const BatchFields& fields, const EncodeOptions& options) {
+  std::byte* const at = batch.data();
+  store_be(at, fields.base.value());
+  store_be(at + batch_at::kLength, narrow<std::int32_t>(batch.size() - batch_at::kLeaderEpoch));
+  store_be(at + batch_at::kLeaderEpoch, options.leader_epoch);
+  store_be(at + batch_at::kMagic, kBatchMagic);
+  store_be(at + batch_at::kAttributes,
+           static_cast<std::int16_t>((options.log_append_time ? kLogAppendTimeBit : 0) | std::to_underlying(fields.codec)));
+  store_be(at + batch_at::kLastOffsetDelta, narrow<std::int32_t>(fields.next - fields.base - 1));
+  store_be(at + batch_at::kFirstTimestamp, fields.first_time);
+  store_be(at + batch_at::kMaxTimestamp, fields.max_time);
+  store_be(at + batch_at::kProducerId, std::int64_t{-1});
+  store_be(at + batch_at::kProducerEpoch, std::int16_t{-1});
+  store_be(at + batch_at::kFirstSequence, std::int32_t{-1});
+  store_be(at + batch_at::kCount, fields.count);
+  store_be(at + batch_at::kCrc, batch_crc(batch));
 }
 
 std::uint64_t to_zigzag(std::int64_t value) {
@@ -215,20 +234,7 @@ class OpenBatch {
   void discard() { out_.resize(start_); }
 
   void finish(Offset next, const EncodeOptions& options) {
-    std::byte* const at = &out_[start_];
-    store_be(at, base_.value());
-    store_be(at + batch_at::kLength, narrow<std::int32_t>(out_.size() - start_ - batch_at::kLeaderEpoch));
-    store_be(at + batch_at::kLeaderEpoch, options.leader_epoch);
-    store_be(at + batch_at::kMagic, kBatchMagic);
-    store_be(at + batch_at::kAttributes, options.log_append_time ? kLogAppendTimeBit : std::int16_t{0});
-    store_be(at + batch_at::kLastOffsetDelta, narrow<std::int32_t>(next - base_ - 1));
-    store_be(at + batch_at::kFirstTimestamp, first_time_);
-    store_be(at + batch_at::kMaxTimestamp, max_time_);
-    store_be(at + batch_at::kProducerId, std::int64_t{-1});
-    store_be(at + batch_at::kProducerEpoch, std::int16_t{-1});
-    store_be(at + batch_at::kFirstSequence, std::int32_t{-1});
-    store_be(at + batch_at::kCount, count_);
-    store_be(at + batch_at::kCrc, batch_crc(Bytes(out_).subspan(start_)));
+    store_batch_header(MutableBytes(out_).subspan(start_), {base_, next, first_time_, max_time_, count_}, options);
   }
 
  private:
@@ -273,7 +279,7 @@ Offset encode_record_span(ByteVector& out, Offset from, std::span<const client::
     if (i == records.size() && batch.can_cover(end - 1)) next = end;
     batch.finish(next, options);
   }
-  if (next < end) OpenBatch(out, end - 1, kNoTimestamp).finish(end, options);
+  if (next < end) OpenBatch(out, end - 1, entry::kNoKafkaTimestamp).finish(end, options);
   return end;
 }
 
@@ -293,18 +299,21 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
     if (!out.producer) return invalid_batch("the batch is transactional, but has no producer id");
     out.producer->is_transactional = true;
   }
+  const auto first_time = load_be<std::int64_t>(&bytes[batch_at::kFirstTimestamp]);
   Bytes records = bytes.subspan(batch_at::kRecords);
   Outcome<std::string> inflated;
   if (const int codec = load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kCodecMask; codec != 0) {
     if (codec == kZstdBatchCodec && !options.allows_zstd)
       return refuse(ErrorCode::kUnsupportedCompressionType, "zstd needs version 7 of the Produce request; upgrade the client");
+    out.codec = static_cast<KafkaCodec>(codec);
+    if (codec == kZstdBatchCodec && options.keeps_zstd)
+      out.kept = keep_zstd_batch(records, static_cast<std::uint32_t>(count), first_time, options);
+    if (out.kept) return out;
     inflated = decompress(codec, records, kInflatedBytesMax);
     if (options.inflated_bytes != nullptr) *options.inflated_bytes += inflated ? inflated->size() : kInflatedBytesMax;
     if (!inflated) return std::unexpected(std::move(inflated).error());
     records = as_bytes(*inflated);
-    out.codec = static_cast<KafkaCodec>(codec);
   }
-  const auto first_time = load_be<std::int64_t>(&bytes[batch_at::kFirstTimestamp]);
   auto added = add_records(out.records, records, static_cast<std::uint32_t>(count), first_time, options);
   if (!added) return std::unexpected(std::move(added).error());
   return out;
@@ -323,6 +332,28 @@ Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& re
   return encode_record_span(out, from, {wanted, records.end()}, read.next, options);
 }
 
+std::size_t forward_batches(ByteVector& out, std::span<const entry::SharedEntry> batches, const EncodeOptions& options) {
+  std::size_t count = 0;
+  for (const entry::SharedEntry& stored : batches) {
+    const entry::EntryHeader& header = stored.header();
+    const auto batch = entry::KafkaBatch::of(stored.view);
+    const std::size_t start = out.size();
+    if (start + batch_at::kRecords + batch.compressed.size() > options.bytes_max && !(count == 0 && options.at_least_one)) break;
+    out.resize(start + batch_at::kRecords);
+    out.insert(out.end(), batch.compressed.begin(), batch.compressed.end());
+    // With the log's time, clients give every record the batch's highest timestamp.
+    const BatchFields fields{.base = header.base_offset,
+                             .next = header.next_offset,
+                             .first_time = batch.base_millis,
+                             .max_time = options.log_append_time ? to_millis(header.base_timestamp) : batch.max_millis,
+                             .count = narrow<std::int32_t>(header.message_count),
+                             .codec = KafkaCodec::kZstd};
+    store_batch_header(MutableBytes(out).subspan(start), fields, options);
+    ++count;
+  }
+  return count;
+}
+
 void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch) {
   constexpr std::array<std::byte, 4> kCommitKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{1}};  // a version and the type
   constexpr std::array<std::byte, 6> kValue{};  // a version and the coordinator's epoch
@@ -331,8 +362,8 @@ void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch) {
   marker.record.key = kCommitKey;
   marker.record.payload = kValue;
   const std::size_t start = out.size();
-  OpenBatch batch(out, offset, kNoTimestamp);
-  batch.add(marker, kNoTimestamp, SIZE_MAX);
+  OpenBatch batch(out, offset, entry::kNoKafkaTimestamp);
+  batch.add(marker, entry::kNoKafkaTimestamp, SIZE_MAX);
   batch.finish(offset.next(), {.leader_epoch = leader_epoch});
   store_be(&out[start + batch_at::kAttributes], std::int16_t{kTransactionalBit | kControlBit});
   store_be(&out[start + batch_at::kProducerId], std::int64_t{0});
@@ -347,7 +378,9 @@ void compress_batches(ByteVector& batches, KafkaCodec codec) {
     const Bytes batch = rest.first(batch_at::kLeaderEpoch + load_be<std::uint32_t>(&rest[batch_at::kLength]));
     rest = rest.subspan(batch.size());
     const Bytes records = batch.subspan(batch_at::kRecords);
-    const std::string packed = records.size() < kCompressedRecordsBytesMin ? std::string() : compress_records(codec, records);
+    const bool is_compressed = (load_be<std::int16_t>(&batch[batch_at::kAttributes]) & kCodecMask) != 0;
+    const std::string packed =
+        is_compressed || records.size() < kCompressedRecordsBytesMin ? std::string() : compress_records(codec, records);
     if (packed.empty() || packed.size() > records.size() - records.size() / 16) {
       std::memmove(to, batch.data(), batch.size());
       to += batch.size();

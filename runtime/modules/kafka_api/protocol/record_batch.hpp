@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/client/types.hpp"
+#include "core/entry/entry.hpp"
 #include "runtime/modules/kafka_api/protocol/compress.hpp"
 #include "runtime/modules/kafka_api/protocol/types.hpp"
 
@@ -21,11 +22,6 @@ inline constexpr std::size_t kInflatedBytesMax = 32U << 20;  // of one batch
   return to_millis(log_append_time || origin == TimestampUs(0) ? stored.timestamp : origin);
 }
 
-// Stores Kafka's timestamp 0 as one microsecond, which reads back as 0 and does not mean unknown.
-[[nodiscard]] constexpr TimestampUs known_origin(std::int64_t micros) {
-  return TimestampUs(micros == 0 ? 1 : micros);
-}
-
 struct DecodeOptions {
   U128 first_id{};    // the records get consecutive ids
   TimestampUs now{};  // for records without a timestamp
@@ -36,11 +32,13 @@ struct DecodeOptions {
   std::optional<std::chrono::milliseconds> after_max{};
   bool allows_zstd = true;
   bool allows_extended_names = true;  // of headers
+  bool keeps_zstd = false;            // the log may store a zstd batch without converting it
   // If set, receives the indexes of the records that lack a key or are outside the time limits. It stops growing at 10,000.
   std::vector<std::int32_t>* refused_records = nullptr;
 };
 struct ProducedBatch {
   client::AppendBatch records{};
+  std::optional<entry::EntryDraft> kept{};  // replaces `records` if the batch was not converted
   std::optional<entry::ProducerSequence> producer{};
   KafkaCodec codec = KafkaCodec::kNone;
 };
@@ -59,9 +57,11 @@ struct EncodeOptions {
 // also covers a gap after its records, so that the consumer moves past it. Records before `from` are written only if all the records
 // of their append fit.
 [[nodiscard]] Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options);
+// Appends whole stored Kafka batches while they fit, and returns their number. Of the limits, only `bytes_max` and `at_least_one` apply.
+[[nodiscard]] std::size_t forward_batches(ByteVector& out, std::span<const entry::SharedEntry> batches, const EncodeOptions& options);
 // Appends a control batch that commits a transaction at `offset`. Consumers move past it without returning a record.
 void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch);
-// Compresses the result of the two functions above in place. A batch that is small or would hardly shrink stays as it is.
+// Compresses the result of the functions above in place. A batch stays as it is if it is compressed or small, or would hardly shrink.
 void compress_batches(ByteVector& batches, KafkaCodec codec);
 
 }  // namespace sluice::kafka_api

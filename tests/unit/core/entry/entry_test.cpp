@@ -125,7 +125,8 @@ TEST(Entry, RefusesFieldsThatDoNotBelongTogetherEvenWithARightChecksum) {
       {162, 8, 2, "entry.bad_shape"},     // a producer in an operation
       {162, 64, 2, "entry.bad_shape"},    // row blocks in an operation
       {162, 1024, 2, "entry.bad_shape"},  // transactional without a producer
-      {162, 2048, 2, "entry.newer_release"},
+      {162, 4096, 2, "entry.newer_release"},
+      {162, 2048, 2, "entry.bad_shape"},  // a Kafka batch in an operation
       {191, 1, 1, "entry.newer_release"},
   };
   for (const Forgery& forgery : forgeries) {

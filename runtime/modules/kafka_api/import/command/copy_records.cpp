@@ -7,6 +7,7 @@
 #include <sluice/base64.hpp>
 
 #include "core/base/clock.hpp"
+#include "core/entry/kafka_records.hpp"
 #include "core/partition/compacted_block.hpp"
 #include "runtime/modules/kafka_api/import/command/import_state.hpp"
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
@@ -103,7 +104,7 @@ class PartitionCopy final : public OldPartitionVisitor {
     RecordView view = record.view;
     std::int64_t micros = 0;
     const bool overflows = __builtin_mul_overflow(record.millis, 1000, &micros);
-    view.origin_timestamp = record.millis == -1 ? system_clock().wall() : kafka_api::known_origin(micros);
+    view.origin_timestamp = record.millis == -1 ? system_clock().wall() : entry::known_origin(micros);
     const Result<void> added = overflows ? fail(Errc::kLimit, fmt::format("its timestamp {} is not in milliseconds", record.millis))
                                          : block_.add({Offset(narrow<std::uint64_t>(record.offset)), {}, view});
     if (!added)

@@ -79,7 +79,7 @@ TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
 
 // A member of the previous release must never receive a newer version. To raise one, see "Feature levels" in docs/internals/cluster.md.
 TEST(LevelAgreement, CoversEveryFormatVersion) {
-  EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kTransactions);
+  EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kKafkaBatches);
   EXPECT_EQ(metadata::kFormatVersion, 8);  // version 8 needs level 3
   EXPECT_EQ(std::variant_size_v<metadata::Command>, 12U);
   EXPECT_EQ(partition::kOpVersion, 7);                          // version 7 needs level 5
