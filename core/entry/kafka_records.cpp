@@ -10,6 +10,8 @@ namespace {
 
 // The fields of a record. After a failure, every read returns zero or nothing.
 struct KafkaFields {
+  static constexpr std::byte kMoreBit{0x80};
+
   Bytes rest;
   bool failed = false;
   bool is_canonical = true;
@@ -29,16 +31,30 @@ struct KafkaFields {
     return out;
   }
 
-  // A zigzag varint.
-  std::int64_t number() {
+  // A zigzag varint. Most have one or two bytes.
+  [[gnu::always_inline]] std::int64_t number() {
+    std::uint64_t value = 0;
+    if (!rest.empty() && rest[0] < kMoreBit) {
+      value = static_cast<std::uint64_t>(rest[0]);
+      rest = rest.subspan(1);
+    } else if (rest.size() > 1 && rest[1] < kMoreBit && rest[1] != std::byte{0}) {
+      value = static_cast<std::uint64_t>(rest[0] & ~kMoreBit) | (static_cast<std::uint64_t>(rest[1]) << 7);
+      rest = rest.subspan(2);
+    } else {
+      value = long_varint();
+    }
+    return static_cast<std::int64_t>((value >> 1) ^ (0 - (value & 1)));
+  }
+
+  std::uint64_t long_varint() {
     std::uint64_t value = 0;
     for (int shift = 0; shift < 64 && !rest.empty(); shift += 7) {
       const auto byte = static_cast<std::uint64_t>(rest.front());
       rest = rest.subspan(1);
       value |= (byte & 0x7F) << shift;
       if (byte >= 0x80) continue;
-      if (shift != 0 && (byte == 0 || value >> shift != byte)) is_canonical = false;
-      return static_cast<std::int64_t>((value >> 1) ^ (0 - (value & 1)));
+      if (byte == 0 || value >> shift != byte) is_canonical = false;
+      return value;
     }
     set_failed();
     return 0;
