@@ -30,14 +30,14 @@ class Membership(ClusterTest):
             node.start()
             if node is not n1:
                 eventually(lambda node=node: node.get("cluster")["feature_level"] == 6, "the feature level")
-                self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
+                self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 6, 0]))
 
     def test_feature_level_of_a_standalone_node_reaches_the_grown_cluster(self):
         first = self.nodes[0]
         self.unpack_released(first)
         first.start()
         eventually(lambda: first.get("topics"), "the start")
-        self.assertIn("now 5", first.cli("cluster", "upgrade", "--yes"))
+        self.assertIn("now 6", first.cli("cluster", "upgrade", "--yes"))
         first.stop()
         self.cluster.configure()
         first.cli("cluster", "grow")
@@ -47,7 +47,7 @@ class Membership(ClusterTest):
         self.cluster.start()
         for node in self.nodes:
             self.assertEqual(node.get("cluster")["feature_level"], 6)
-            self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
+            self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 6, 0]))
 
     def test_concurrent_retention_changes_all_take_effect_at_level_one(self):
         n1 = self.nodes[0]
