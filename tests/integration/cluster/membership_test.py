@@ -29,15 +29,15 @@ class Membership(ClusterTest):
         for node in n1, n2, n3:
             node.start()
             if node is not n1:
-                eventually(lambda node=node: node.get("cluster")["feature_level"] == 5, "the feature level")
-                self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
+                eventually(lambda node=node: node.get("cluster")["feature_level"] == 6, "the feature level")
+                self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 6, 0]))
 
     def test_feature_level_of_a_standalone_node_reaches_the_grown_cluster(self):
         first = self.nodes[0]
         self.unpack_released(first)
         first.start()
         eventually(lambda: first.get("topics"), "the start")
-        self.assertIn("now 5", first.cli("cluster", "upgrade", "--yes"))
+        self.assertIn("now 6", first.cli("cluster", "upgrade", "--yes"))
         first.stop()
         self.cluster.configure()
         first.cli("cluster", "grow")
@@ -46,8 +46,8 @@ class Membership(ClusterTest):
             node.cli("cluster", "grow")
         self.cluster.start()
         for node in self.nodes:
-            self.assertEqual(node.get("cluster")["feature_level"], 5)
-            self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 5, 0]))
+            self.assertEqual(node.get("cluster")["feature_level"], 6)
+            self.assertEqual((node.data / "member").read_bytes()[:4], bytes([2, 0, 6, 0]))
 
     def test_concurrent_retention_changes_all_take_effect_at_level_one(self):
         n1 = self.nodes[0]
@@ -81,12 +81,12 @@ class Membership(ClusterTest):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n3' has not stored the level", refusal)
         self.assertIn("the upgrade is unfinished", refusal)
-        eventually(lambda: "level 5 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
+        eventually(lambda: "level 6 is unfinished" in str(n1.get("cluster")["problems"]), "the problem")
         self.assertEqual(n1.get("cluster")["feature_level"], 1)
         obstacle.rmdir()
         eventually(lambda: n1.post("cluster/upgrade"), "the upgrade")
         self.cluster.await_health()
-        self.assertEqual(n3.get("cluster")["feature_level"], 5)
+        self.assertEqual(n3.get("cluster")["feature_level"], 6)
 
     def grow_from(self, first):
         self.cluster.configure()
