@@ -54,7 +54,9 @@ KafkaBatchRun split_kafka_batches(const ReadRequest& request, node::ReadOutcome&
     return stored.header().kind != entry::EntryKind::kGap && !stored.header().has(entry::flag::kKafkaBatch);
   });
   KafkaBatchRun run{.high_watermark = outcome.high_watermark};
-  if (run_end >= decoded_end) {
+  // Compaction can end inside a batch, whose stored form still has the removed records.
+  const bool is_partly_compacted = !entries.empty() && entries.front().header().base_offset < outcome.prefix_end;
+  if (run_end >= decoded_end && !is_partly_compacted) {
     for (const entry::SharedEntry& stored : std::span(entries.begin(), run_end)) {
       if (stored.header().has(entry::flag::kKafkaBatch)) run.batches.push_back(stored);
       run.next = stored.header().next_offset;

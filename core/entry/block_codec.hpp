@@ -11,10 +11,11 @@ namespace sluice::entry {
 [[nodiscard]] std::optional<std::size_t> compress_blocks(Codec codec, Bytes input, MutableBytes output);
 
 // Decompresses exactly one untrusted zstd frame. Returns the size, or nothing if the frame is invalid or does not fit into `output`.
-[[nodiscard]] std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output);
+// Unlike libzstd's single call, it refuses a block that expands beyond 128 KiB, as streaming decoders such as Kafka's Java consumer do.
+[[nodiscard]] std::optional<std::size_t> decompress_zstd_blocks(Bytes input, MutableBytes output);
 
 inline constexpr std::size_t kCodecScratchBytes = 2U << 20;
-// Returns the thread's reusable buffer, or a temporary one above kCodecScratchBytes. Only pages that are written become resident.
+// Returns the thread's reusable buffer, or a temporary one above kCodecScratchBytes.
 [[nodiscard]] std::shared_ptr<std::byte[]> codec_scratch(std::size_t size);
 
 }  // namespace sluice::entry

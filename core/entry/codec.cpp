@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/entry/codec.hpp"
 
+#include <bit>
 #include <memory>
 #include <new>
 
 #include <fmt/format.h>
 #include <lz4.h>
+#define ZSTD_STATIC_LINKING_ONLY  // for ZSTD_decompressContinue, which the shared library exports too
 #include <zstd.h>
 
 #include "core/entry/block_codec.hpp"
@@ -36,20 +38,44 @@ std::optional<std::size_t> call_lz4(int (*function)(const char*, char*, int, int
   return size <= 0 ? std::nullopt : std::optional(static_cast<std::size_t>(size));
 }
 
-}  // namespace
+// libzstd would also decode its legacy formats, and several concatenated frames.
+bool is_one_zstd_frame(Bytes input) {
+  return input.size() >= sizeof(std::uint32_t) && load_le<std::uint32_t>(input.data()) == ZSTD_MAGICNUMBER &&
+         ZSTD_findFrameCompressedSize(input.data(), input.size()) == input.size();
+}
 
 std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output) {
-  // libzstd would also decode its legacy formats, and several concatenated frames.
-  if (input.size() < sizeof(std::uint32_t) || load_le<std::uint32_t>(input.data()) != ZSTD_MAGICNUMBER) return std::nullopt;
-  if (ZSTD_findFrameCompressedSize(input.data(), input.size()) != input.size()) return std::nullopt;
+  if (!is_one_zstd_frame(input)) return std::nullopt;
   auto* const context = zstd_context<ZSTD_DCtx, ZSTD_createDCtx, ZSTD_freeDCtx>();
   return zstd_size(ZSTD_decompressDCtx(context, output.data(), output.size(), input.data(), input.size()));
 }
 
+}  // namespace
+
+std::optional<std::size_t> decompress_zstd_blocks(Bytes input, MutableBytes output) {
+  auto* const context = zstd_context<ZSTD_DCtx, ZSTD_createDCtx, ZSTD_freeDCtx>();
+  if (!is_one_zstd_frame(input) || !zstd_size(ZSTD_decompressBegin(context))) return std::nullopt;
+  std::size_t size = 0;
+  while (const std::size_t wanted = ZSTD_nextSrcSizeToDecompress(context)) {
+    if (wanted > input.size()) return std::nullopt;
+    const auto added = zstd_size(ZSTD_decompressContinue(context, output.data() + size, output.size() - size, input.data(), wanted));
+    if (!added) return std::nullopt;
+    size += *added;
+    input = input.subspan(wanted);
+  }
+  return size;
+}
+
+// The buffer grows with the thread's batches, because transparent huge pages make even its unwritten part resident, minutes later.
 std::shared_ptr<std::byte[]> codec_scratch(std::size_t size) {
   if (size > kCodecScratchBytes) return std::make_unique_for_overwrite<std::byte[]>(size);
-  thread_local const std::shared_ptr<std::byte[]> kReused = std::make_unique_for_overwrite<std::byte[]>(kCodecScratchBytes);
-  return kReused;
+  thread_local std::shared_ptr<std::byte[]> reused;
+  thread_local std::size_t capacity = 0;
+  if (size > capacity) {
+    reused = std::make_unique_for_overwrite<std::byte[]>(std::bit_ceil(size));
+    capacity = std::bit_ceil(size);
+  }
+  return reused;
 }
 
 std::string_view to_string(Codec codec) {

@@ -22,14 +22,12 @@ namespace zstd_frame {
 constexpr std::size_t kDescriptorAt = 4;
 constexpr std::size_t kContentSizeAt = 6;  // in a stored frame
 constexpr std::size_t kStoredHeaderBytes = 10;
-constexpr std::size_t kBlockHeaderBytes = 3;
 constexpr std::size_t kBlockBytesMax = 128U << 10;
 constexpr unsigned kChecksumBit = 0x04;
 constexpr unsigned kSingleSegmentBit = 0x20;
 constexpr unsigned kFourByteContentSize = 0x80;
-constexpr unsigned kRepeatedByteBlock = 1;
 
-// Returns the blocks and any checksum. The next two functions require a frame that has been decompressed without an error.
+// Returns the blocks and any checksum. The frame must have been decompressed without an error.
 Bytes after_header(Bytes frame) {
   constexpr std::array<std::size_t, 4> kDictionaryIdBytes{0, 1, 2, 4};
   constexpr std::array<std::size_t, 4> kContentSizeBytes{0, 2, 4, 8};
@@ -37,16 +35,6 @@ Bytes after_header(Bytes frame) {
   // A single segment has no window descriptor, but at least one byte of content size.
   const std::size_t one_byte = (descriptor & kSingleSegmentBit) == 0 || descriptor >> 6 == 0 ? 1 : 0;
   return frame.subspan(kDescriptorAt + 1 + one_byte + kDictionaryIdBytes.at(descriptor & 3) + kContentSizeBytes.at(descriptor >> 6));
-}
-
-// libzstd accepts such a block in a single call, but not as a stream, which is how Kafka's Java consumer reads.
-bool has_oversized_block(Bytes blocks) {
-  while (true) {
-    const unsigned header = load_le<std::uint16_t>(blocks.data()) | (static_cast<unsigned>(blocks[2]) << 16);
-    if (header >> 3 > kBlockBytesMax) return true;
-    if ((header & 1) != 0) return false;
-    blocks = blocks.subspan(kBlockHeaderBytes + (((header >> 1) & 3) == kRepeatedByteBlock ? 1 : header >> 3));
-  }
 }
 
 // Producers omit the content size. With it, a consumer allocates its buffer once. The window covers all the content.
@@ -70,7 +58,7 @@ struct InflatedRecords {
 
 std::optional<InflatedRecords> inflate_records(Bytes compressed, std::size_t bytes_max) {
   auto buffer = codec_scratch(bytes_max + kInflateSpareBytes);
-  const auto size = decompress_zstd(compressed, {buffer.get(), bytes_max + kInflateSpareBytes});
+  const auto size = decompress_zstd_blocks(compressed, {buffer.get(), bytes_max + kInflateSpareBytes});
   if (!size || *size > bytes_max) return std::nullopt;
   const Bytes bytes(buffer.get(), *size);
   return InflatedRecords{std::move(buffer), bytes};
@@ -112,7 +100,7 @@ std::optional<KafkaBatchDraft> KafkaBatch::build(Bytes compressed, std::uint32_t
   if (!records || count == 0) return std::nullopt;
   const Bytes blocks = zstd_frame::after_header(compressed);
   const auto survey = survey_records(records->bytes, count, base_millis);
-  if (!survey || zstd_frame::has_oversized_block(blocks)) return std::nullopt;
+  if (!survey) return std::nullopt;
   // The rules for every compressed batch.
   const std::size_t body_bytes = kKafkaBatchPrefixBytes + zstd_frame::kStoredHeaderBytes + blocks.size();
   if (body_bytes < count || body_bytes >= survey->frames_bytes || survey->frames_bytes > kEntryBytesMax - kEntryHeaderBytes)

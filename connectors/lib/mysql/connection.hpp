@@ -147,8 +147,10 @@ class Connection {
   // The same, but goes on after each error, with another request.
   [[nodiscard]] std::vector<Result> query_all(const Statements& statements);
   // Sends statements that return no rows, and leaves their results to the next query. They may run after an earlier one has failed, even by
-  // a deadlock, so `autocommit` must be off. The first error is thrown by every later call, so that no commit can follow it.
+  // a deadlock, so `autocommit` must be off then. The first error is thrown by every later call, so that no commit can follow it.
   void send_ahead(std::span<const std::string> statements);
+  // How many requests of send_ahead may await their results. With one, no statement runs after an error.
+  [[nodiscard]] std::size_t unread_requests_max();
   [[nodiscard]] bool is_ahead() const { return !unread_requests_.empty(); }
   // For results whose columns differ between versions.
   using NamedRow = std::map<std::string, std::string>;
@@ -215,9 +217,8 @@ class Connection {
   // These run inside a cancellable call. send_several returns how many of the statements have fitted into the request.
   void send_one(std::string_view sql);
   [[nodiscard]] std::size_t send_several(std::span<const std::string> statements);
-  // Joins the leading statements that fit into one request, and returns their number. It leaves a single one where it is.
+  // Joins the leading statements that fit into one request, and returns their number. `joined` stays empty if only one fits.
   [[nodiscard]] std::size_t join(std::span<const std::string> statements, std::string& joined);
-  [[nodiscard]] std::size_t unread_requests_max();
   // Waits for the results of send_ahead. Runs outside a cancellable call, before any other statement.
   void catch_up();
   void read_oldest_request();

@@ -8,6 +8,8 @@
 #include <sluice/duration.hpp>
 #include <sluice/mirror/target.hpp>
 
+#include "connectors/lib/sql/session.hpp"
+
 namespace sluice::sql {
 namespace {
 
@@ -99,6 +101,9 @@ bool OpenTransaction::attempt(const std::function<void()>& step) {
   try {
     step();
     return true;
+  } catch (const RepeatTransaction&) {
+    discard();
+    return false;
   } catch (const OutcomeError& error) {
     discard();
     context_.throw_if_cancelled();

@@ -455,7 +455,7 @@ class From159045b9(WithJobFile, NoDowngrade):
 
 
 class FromD7eadeb5(WithJobFile, NoDowngrade):
-    """The load includes transactions. The keyed producer's zstd batches are stored unconverted from the new level on."""
+    """The load includes transactions. The keyed producer compresses with zstd, whose stored form changes with the level."""
 
     client_types = (*WithJobFile.client_types, TransactionalProducer)
     edition, level = "edition = 3", 5

@@ -177,7 +177,8 @@ void RowWriter::discard() {
 
 // A deadlock ends the transaction, and each request behind it would otherwise commit by itself.
 void RowWriter::run_ahead() {
-  execute("SET autocommit = 0");
+  suspends_autocommit_ = sql_.unread_requests_max() > 1;  // a proxy tracks this setting, and might miss it among other statements
+  if (suspends_autocommit_) execute("SET autocommit = 0");
   runs_ahead_ = true;
 }
 
@@ -195,7 +196,7 @@ void RowWriter::send_pending() {
 
 void RowWriter::commit() {
   if (needs_results()) flush();
-  flush_with(runs_ahead_ ? mysql::Statements{"COMMIT", "SET autocommit = 1"} : mysql::Statements{"COMMIT"});
+  flush_with(runs_ahead_ && suspends_autocommit_ ? mysql::Statements{"COMMIT", "SET autocommit = 1"} : mysql::Statements{"COMMIT"});
   runs_ahead_ = false;
 }
 

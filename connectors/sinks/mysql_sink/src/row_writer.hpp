@@ -64,7 +64,8 @@ class RowWriter {
   RowChange shape_;  // its first row; only the columns stay valid
   std::string row_;
   bool runs_ahead_ = false;
-  bool has_database_text_ = false;  // of the current change
+  bool suspends_autocommit_ = false;  // while it runs ahead
+  bool has_database_text_ = false;    // of the current change
   std::string_view exact_collation_;
 };
 

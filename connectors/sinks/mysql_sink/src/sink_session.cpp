@@ -42,7 +42,7 @@ SinkSession::SinkSession(const Settings& settings, const Context& context, sql::
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
   if (statement == "COMMIT") {
-    // Without a stored offset, rows are repeated if the response to their commit is lost, so that request must be short.
+    // If the offset may not be stored, rows are repeated when the response to their commit is lost, so that request must be short.
     if (settings_.store_offsets != sql::OffsetStorage::kAlways) writer_.flush();
     writer_.commit();
     return {};

@@ -354,11 +354,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     advance(part, next, read.next, read.high_watermark, options);
   }
 
-  // A batch is converted if some of its records were deleted, or if it exceeds the memory for this response.
+  // A batch is converted if some of its records were deleted or are already in the response, or if it exceeds the memory for this response.
   [[nodiscard]] bool can_forward(const Part& part, const client::KafkaBatchRun& run) const {
     if (run.batches.empty()) return false;
     const entry::EntryHeader& first = run.batches.front().header();
-    return first.base_offset >= part.bounds->first && first.stored_bytes() <= share_;
+    return first.base_offset >= (part.records.empty() ? part.bounds->first : part.from) && first.stored_bytes() <= share_;
   }
 
   void forward(Part& part, const client::KafkaBatchRun& run) {

@@ -95,6 +95,23 @@ TEST(KafkaBatch, ABlockAbove128KiBIsNotKept) {
   EXPECT_TRUE(build_kafka_batch(raw_zstd_frame(records.substr(128U << 10), two_blocks)));
 }
 
+TEST(KafkaBatch, ABlockThatExpandsBeyond128KiBIsNotKept) {
+  const auto bytes24 = [](std::size_t n) {
+    return std::string{static_cast<char>(n), static_cast<char>(n >> 8), static_cast<char>(n >> 16)};
+  };
+  // A raw block has the start of a value of 128 KiB. The one sequence of a compressed block repeats its next byte.
+  const auto frame_with = [&](std::size_t raw_bytes) {
+    const std::string raw = std::string("\x90\x80\x10\0\0\0\x01\x80\x80\x10"sv) + std::string(raw_bytes, 'x');
+    const std::string literals = std::string("x\0"sv) + std::string(kExampleRecords.substr(9));
+    const std::size_t match_above_baseline = (128U << 10) - raw_bytes - 1 - 65539;
+    const std::string block = static_cast<char>(literals.size() << 3) + literals + std::string("\x01\x54\x01\0\x34"sv) +
+                              bytes24(match_above_baseline | (1U << 16));
+    return std::string(kStreamedFrameHeader) + bytes24(raw.size() << 3) + raw + bytes24((block.size() << 3) | 5) + block;
+  };
+  EXPECT_TRUE(build_kafka_batch(frame_with(12)));
+  EXPECT_FALSE(build_kafka_batch(frame_with(11)));
+}
+
 TEST(KafkaBatch, AWrongUncompressedSizeIsAnError) {
   const SharedEntry entry = stamp_kafka_batch(build_kafka_batch(raw_zstd_frame(kExampleRecords)).value());
   for (const std::uint32_t size : {105U, 107U}) {
