@@ -43,7 +43,6 @@ class ChangeWriter {
   // Sends the changes, so that other statements can follow. It also waits for their results, unless the writer runs ahead.
   void pause();
   void send_sets() { sets_.send(); }
-  void expect_backlog(bool is_backlog) { sets_.expect_backlog(is_backlog); }
   // Lasts until discard. The caller repeats a failed transaction without it, to learn which change has failed.
   void run_ahead() { runs_ahead_ = true; }
   [[nodiscard]] ParallelCopy& parallel() { return parallel_; }

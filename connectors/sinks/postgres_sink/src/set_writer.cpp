@@ -156,7 +156,7 @@ void SetWriter::send_wave(const Collected& collected, Group wave) {
   const auto kind = [](const Entry& entry) { return std::tuple(entry.is_replaced, entry.statement, entry.is_new, entry.needs_row); };
   for_each_run(wave, kind, [&](Group group) {
     const Entry& first = group.front();
-    const std::size_t copy_rows_min = has_sent_set_ || is_backlog_ ? kLaterCopyRowsMin : kCopyRowsMin;
+    const std::size_t copy_rows_min = has_sent_set_ ? kLaterCopyRowsMin : kCopyRowsMin;
     const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : copy_rows_min);
     if (copies) writer_.expect_run(*first.statement->row);
     if (first.is_replaced || (group.size() >= kSetRowsMin && !copies)) {

@@ -37,8 +37,6 @@ class SetWriter {
   void send();
   // Drops the collected changes and all knowledge of the tables. Call when a transaction begins or fails, and before DDL.
   void clear();
-  // Tells whether the transaction is part of a backlog, in which many sets follow the first.
-  void expect_backlog(bool is_backlog) { is_backlog_ = is_backlog; }
 
  private:
   struct Entry {
@@ -93,7 +91,6 @@ class SetWriter {
   std::size_t added_ = 0;                 // since the last clear
   std::size_t bytes_ = 0;
   bool has_sent_set_ = false;  // since the last clear
-  bool is_backlog_ = false;
   std::string identity_;
   Tuple values_;
 };

@@ -2,7 +2,6 @@
 #include "sink_session.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include <fmt/format.h>
 
@@ -129,7 +128,6 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
 
 void SinkSession::start_transaction() {
   writer_.discard();
-  writer_.expect_backlog(std::exchange(expects_backlog_, false));
   mirror_.start_transaction();
   engine_.start_transaction(*this);
   preparer_.start_transaction();

@@ -46,7 +46,6 @@ class SinkSession final : public sql::Session, private sql::TableEditor {
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic) override;
-  void run_ahead() override { expects_backlog_ = true; }
   [[nodiscard]] bool may_stay_open() const override { return !has_short_timeout_ && !writer_.has_adapted() && !mirror_.has_ddl(); }
   void flush() override;
   void rollback(bool first_attempt) override;
@@ -75,7 +74,6 @@ class SinkSession final : public sql::Session, private sql::TableEditor {
   std::set<std::string> column_names_;                    // that fields refer to; they outlive a table's definition
   bool has_private_offsets_ = false;
   bool has_short_timeout_ = false;
-  bool expects_backlog_ = false;  // in the next transaction
 };
 
 }  // namespace sluice::postgres
