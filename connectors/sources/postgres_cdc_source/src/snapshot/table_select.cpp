@@ -84,7 +84,8 @@ std::string TableSelect::range_ends(const Key& key, std::size_t rows, std::size_
       WITH RECURSIVE ends(place, {names}) AS (
         SELECT 1, e.* FROM (SELECT {key} FROM {from} t WHERE true{after} ORDER BY {key} OFFSET {skip} LIMIT 1) e
         UNION ALL
-        SELECT ends.place + 1, e.* FROM ends, LATERAL (SELECT {key} FROM {from} t WHERE ({key}) > ({end}) ORDER BY {key} OFFSET {skip} LIMIT 1) e
+        SELECT ends.place + 1, e.*
+        FROM ends, LATERAL (SELECT {key} FROM {from} t WHERE ({key}) > ({end}) ORDER BY {key} OFFSET {skip} LIMIT 1) e
         WHERE ends.place < {count})
       SELECT {end} FROM ends
       WHERE (SELECT true FROM (SELECT {key} FROM {from} t WHERE ({key}) > ({end}) ORDER BY {key} LIMIT 1) e) ORDER BY ends.place)",
