@@ -14,7 +14,7 @@ namespace sluice::detail {
 class RecordShaper {
  public:
   [[nodiscard]] static bool is_needed(const RecordShape& shape) {
-    return !shape.key.empty() || !shape.time.empty() || !shape.columns.empty();
+    return *shape.key != '\0' || *shape.time != '\0' || *shape.columns != '\0';
   }
 
   // Throws FatalError if the declaration is invalid.
