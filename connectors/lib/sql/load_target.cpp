@@ -20,9 +20,9 @@ void forget_connector_rows(const LoadTarget& target) {
   for (const std::string_view name : {std::string_view(target.offsets_table), kTablesTable, kHeldTable}) {
     const std::string table = quote(name, target.name_quote);
     if (!target.exists(table)) continue;
-    target.query(fmt::format("DELETE FROM {} WHERE connector IN ({}, {}) OR left(connector, {}) = {}", table,
-                             target.literal(target.connector), target.literal(cutover::retired_name(target.connector)),
-                             target.connector.size() + 1, target.literal(target.connector + '/')));
+    target.execute(fmt::format("DELETE FROM {} WHERE connector IN ({}, {}) OR left(connector, {}) = {}", table,
+                               target.literal(target.connector), target.literal(cutover::retired_name(target.connector)),
+                               target.connector.size() + 1, target.literal(target.connector + '/')));
   }
 }
 
@@ -65,8 +65,8 @@ void truncate_existing(const LoadTarget& target, const std::vector<LoadTarget::N
 void supersede_other_copies(const LoadTarget& target, const std::string& prefix) {
   const std::string table = quote(target.offsets_table, target.name_quote);
   if (prefix.empty() || !target.connector.starts_with(prefix) || !target.exists(table)) return;
-  target.query(fmt::format("DELETE FROM {} WHERE left(connector, {}) = {} AND connector <> {}", table, prefix.size(),
-                           target.literal(prefix), target.literal(target.connector)));
+  target.execute(fmt::format("DELETE FROM {} WHERE left(connector, {}) = {} AND connector <> {}", table, prefix.size(),
+                             target.literal(prefix), target.literal(target.connector)));
 }
 
 std::string stored_offset_sum(const LoadTarget& target) {

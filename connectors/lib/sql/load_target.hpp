@@ -41,6 +41,8 @@ struct LoadTarget {
   std::string connector;      // the key
 
   // The remaining operations are optional.
+  // Like `query`, but need not wait for the server. The caller of act_on_load_target then waits before it responds.
+  std::function<void(const std::string& statement)> execute = query;
   // Empties existing tables, which may refer to each other.
   std::function<void(const std::vector<std::string>& tables)> truncate = {};
   // The number of rows in each table, or "null" for a missing one. `limit` is for count_statement.

@@ -108,7 +108,7 @@ void OffsetRow::commit(Session& sql, const Progress& progress, bool keeps_note) 
     sql.execute(fmt::format("UPDATE {} SET next_offset = {},{} updated_at = {} WHERE {}", table_, progress.next_offset, applied,
                             dialect_->now, where_));
   }
-  sql.query("COMMIT");
+  sql.commit();
   committed_ = progress.next_offset;
 }
 

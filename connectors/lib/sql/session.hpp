@@ -58,6 +58,8 @@ class Session {
   // In a transaction, these two may wait for the next query or flush, which then throws their error and does not run.
   virtual void begin() { query("BEGIN"); }
   virtual void execute(const std::string& statement) { query(statement); }
+  // Writes the buffered records first.
+  virtual void commit() { query("COMMIT"); }
   [[nodiscard]] virtual std::string literal(std::string_view text) const = 0;
   // Throws unless the server and the configured table are usable.
   virtual void check() = 0;

@@ -46,7 +46,7 @@ std::string SqlSink::act(const ActionRequest& request) {
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
   check_loaded_rows(direct_rows_, compare::integer_argument<std::uint64_t>(arguments["rows"].text(), "rows"));
-  if (arguments["commit"].as_bool().value_or(false)) std::exchange(session_, nullptr)->query("COMMIT");
+  if (arguments["commit"].as_bool().value_or(false)) std::exchange(session_, nullptr)->commit();
   std::string response;
   JsonWriter(response, JsonWriter::Text::kUnchecked).begin_object().key("token").string(direct_token_).end_object();
   return response;

@@ -23,7 +23,7 @@ class TrackedOrderNotes final : public OrderStore {
   void forget(const OrderedPartition& partition) {
     if (noted_.empty() || !has_note(partition)) return;
     notes_.set(partition.name(), std::nullopt);
-    tracking_.sql->query("COMMIT");
+    tracking_.sql->commit();
     noted_.erase(partition.name());
     tracking_.sql->query("BEGIN");
   }

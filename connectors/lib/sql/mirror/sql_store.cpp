@@ -93,7 +93,7 @@ void SqlStore::commit(const std::optional<Progress>& progress) {
   tracking_.marks.before_commit();
   if (MirrorTarget* const target = sql_.mirror()) target->before_commit();
   if (progress) return offsets_->commit(sql_, *progress);
-  sql_.query("COMMIT");
+  sql_.commit();
 }
 
 std::string SqlStore::lock_table(const std::string& key) {

@@ -41,12 +41,6 @@ SinkSession::SinkSession(const Settings& settings, const Context& context, sql::
       sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
-  if (statement == "COMMIT") {
-    // If the offset may not be stored, rows are repeated when the response to their commit is lost, so that request must be short.
-    if (settings_.store_offsets != sql::OffsetStorage::kAlways) writer_.flush();
-    writer_.commit();
-    return {};
-  }
   if (!statement.starts_with("SELECT ")) writer_.flush();
   return std::move(writer_.flush_with({statement}).front().rows);
 }
@@ -54,6 +48,12 @@ sql::Session::Rows SinkSession::query(const std::string& statement) {
 void SinkSession::execute(const std::string& statement) {
   writer_.execute(statement);
   if (!sql_.is_in_transaction()) writer_.flush();
+}
+
+void SinkSession::commit() {
+  // If the offset may not be stored, rows are repeated when the response to their commit is lost, so that request must be short.
+  if (settings_.store_offsets != sql::OffsetStorage::kAlways) writer_.flush();
+  writer_.commit();
 }
 
 void SinkSession::check() {

@@ -31,6 +31,7 @@ class SinkSession final : public sql::Session {
 
   Rows query(const std::string& statement) override;
   void execute(const std::string& statement) override;
+  void commit() override;
   [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;

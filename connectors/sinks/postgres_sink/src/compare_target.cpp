@@ -73,10 +73,6 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   };
   if (config.mode == Mode::kCdc && facts.flag(0, 1)) pg_dump::silence_event_triggers(connection);
   const auto query = [&](const std::string& statement) {
-    if (statement.starts_with("DELETE ")) {
-      connection.enqueue(statement);  // it has no result to wait for
-      return std::string();
-    }
     const Rows rows = connection.query(statement);
     return rows.empty() ? std::string() : rows.text(0, 0);
   };
@@ -104,6 +100,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
        .literal = string_literal,
        .offsets_table = config.offsets_table,
        .connector = std::string(context.connector_key()),
+       .execute = [&](const std::string& statement) { connection.enqueue(statement); },
        .truncate = truncate,
        .count_all = [&](const std::vector<std::string>& tables, std::string_view limit) { return count_tables(connection, tables, limit); },
        .restore = [&] { return SuspendedObjects(connection, context).restore(); },
