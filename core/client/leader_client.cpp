@@ -3,6 +3,8 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
+#include <span>
 #include <utility>
 
 #include "core/client/batch_decoder.hpp"
@@ -40,30 +42,51 @@ Offset compressed_batch_start(Offset from, const node::ReadOutcome& outcome) {
   return is_compressed ? std::clamp(header.base_offset, outcome.prefix_end, from) : from;
 }
 
-// Cuts `outcome` to the entries that fit into the limit after decompression. Returns the leading Kafka batches, unless another batch is
-// among those entries: a partition in which the forms alternate would otherwise be read one batch at a time.
-KafkaBatchRun split_kafka_batches(const ReadRequest& request, node::ReadOutcome& outcome) {
-  if (request.from < outcome.prefix_end) return {};
-  std::vector<entry::SharedEntry>& entries = outcome.entries;
-  auto decoded_end = entries.begin();
-  for (std::uint64_t bytes = 0; decoded_end != entries.end(); ++decoded_end) {
-    bytes += decoded_end->header().inflated_bytes();
-    if (bytes > request.bytes_max && decoded_end != entries.begin()) break;
+LeaderRead undecoded(ReadRequest request, node::ReadOutcome outcome, const std::shared_ptr<BatchDecoder>& decoder) {
+  const Offset from = request.from;
+  const KafkaCodec codec = main_producer_codec(outcome);
+  if (request.whole_entries) request.from = compressed_batch_start(from, outcome);
+  auto decode = [request, decoder, found = std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); };
+  return {.from = from, .decode = std::move(decode), .producer_codec = codec};
+}
+
+// The leading entries that fit into the limit after decompression, or else the first batch.
+std::vector<entry::SharedEntry> fitting_inflated(std::span<const entry::SharedEntry> entries, std::uint64_t bytes_max) {
+  auto end = entries.begin();
+  bool has_records = false;
+  for (std::uint64_t bytes = 0; end != entries.end(); ++end) {
+    bytes += end->header().inflated_bytes();
+    if (bytes > bytes_max && has_records) break;
+    has_records = has_records || end->header().message_count > 0;
   }
-  const auto run_end = std::ranges::find_if(entries, [](const entry::SharedEntry& stored) {
-    return stored.header().kind != entry::EntryKind::kGap && !stored.header().has(entry::flag::kKafkaBatch);
-  });
-  KafkaBatchRun run{.high_watermark = outcome.high_watermark};
+  return {entries.begin(), end};
+}
+
+// Separates the stored Kafka batches from the other batches. A gap belongs to the batch after it, or else to the last one.
+std::vector<LeaderRead> split_by_form(ReadRequest request, node::ReadOutcome outcome, const std::shared_ptr<BatchDecoder>& decoder) {
+  const std::vector<entry::SharedEntry> entries = std::exchange(outcome.entries, {});
+  const auto has_records = [](const entry::SharedEntry& stored) { return stored.header().message_count > 0; };
   // Compaction can end inside a batch, whose stored form still has the removed records.
-  const bool is_partly_compacted = !entries.empty() && entries.front().header().base_offset < outcome.prefix_end;
-  if (run_end >= decoded_end && !is_partly_compacted) {
-    for (const entry::SharedEntry& stored : std::span(entries.begin(), run_end)) {
-      if (stored.header().has(entry::flag::kKafkaBatch)) run.batches.push_back(stored);
-      run.next = stored.header().next_offset;
+  const auto is_forwardable = [&](const entry::SharedEntry& stored) {
+    return stored.header().has(entry::flag::kKafkaBatch) && stored.header().base_offset >= outcome.prefix_end;
+  };
+  std::vector<LeaderRead> runs;
+  for (auto begin = entries.begin(); begin != entries.end() || runs.empty();) {
+    const auto first = std::find_if(begin, entries.end(), has_records);
+    const bool forwards = first != entries.end() && is_forwardable(*first);
+    auto end = std::find_if(first, entries.end(), [&](const auto& one) { return has_records(one) && is_forwardable(one) != forwards; });
+    while (end != entries.end() && !has_records(end[-1])) --end;
+    const std::span run(begin, end);
+    outcome.entries = fitting_inflated(run, request.bytes_max);
+    runs.push_back(undecoded(request, outcome, decoder));
+    if (!run.empty()) request.from = run.back().header().next_offset;
+    if (forwards) {
+      runs.back().stored = {.next = request.from, .high_watermark = outcome.high_watermark};
+      std::ranges::copy_if(run, std::back_inserter(runs.back().stored.batches), has_records);
     }
+    begin = end;
   }
-  entries.erase(decoded_end, entries.end());
-  return run;
+  return runs;
 }
 
 }  // namespace
@@ -118,15 +141,15 @@ void LeaderClient::append(PartitionRef partition, std::optional<View> view, entr
   node_.append_as_leader(partition.group, view, {std::move(draft)}, std::move(done));
 }
 
-void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done) {
+void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request,
+                        Completion<std::vector<LeaderRead>> done) {
   auto on_read = [request, decoder = decoder_, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
     if (!outcome) return done(fail(std::move(outcome).error()));
-    KafkaBatchRun stored = request.forwards_kafka_batches ? split_kafka_batches(request, *outcome) : KafkaBatchRun();
-    const KafkaCodec codec = main_producer_codec(*outcome);
-    ReadRequest whole = request;
-    if (request.whole_entries) whole.from = compressed_batch_start(request.from, *outcome);
-    auto decode = [whole, decoder, found = *std::move(outcome)]() mutable { return to_read_result(whole, std::move(found), *decoder); };
-    done(LeaderRead{std::move(decode), codec, std::move(stored)});
+    if (request.forwards_kafka_batches && request.from >= outcome->prefix_end)
+      return done(split_by_form(request, *std::move(outcome), decoder));
+    std::vector<LeaderRead> runs;
+    runs.push_back(undecoded(request, *std::move(outcome), decoder));
+    done(std::move(runs));
   };
   node_.read_as_leader(partition.group, view,
                        {request.from, request.bytes_max, request.wait_max, request.isolation, request.forwards_kafka_batches},

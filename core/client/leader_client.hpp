@@ -39,14 +39,16 @@ struct CatalogTopics {
 // Kafka's compression codecs, with their numbers in its protocol.
 enum class KafkaCodec : std::uint8_t { kNone, kGzip, kSnappy, kLz4, kZstd };
 
-// The Kafka batches at the start of a read, in their stored form.
+// Consecutive Kafka batches in their stored form.
 struct KafkaBatchRun {
   std::vector<entry::SharedEntry> batches{};  // the first may begin before the read's offset
   Offset next{};                              // after the batches and any gap that follows them
   Offset high_watermark{};
 };
 
+// A run of consecutive batches from a read.
 struct LeaderRead {
+  Offset from;
   UndecodedRead decode;
   KafkaCodec producer_codec = KafkaCodec::kNone;  // that of most of the bytes
   KafkaBatchRun stored{};                         // an alternative to decode(), unless it is empty; it has at least the same records
@@ -78,8 +80,9 @@ class LeaderClient {
   void append(PartitionRef partition, std::optional<View> view, entry::EntryDraft draft, std::optional<ProducerSequence> producer,
               Completion<LeaderAppend> done);
   // A primary that has just been replaced may still return committed records with an old high watermark. With `whole_entries`, a batch
-  // that its producer compressed is returned from its start, even if those records were trimmed.
-  void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done);
+  // that its producer compressed is returned from its start, even if those records were trimmed. The result is one run, unless
+  // `forwards_kafka_batches` separates the stored forms.
+  void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<std::vector<LeaderRead>> done);
   // Returns the bounds, which can be stale like those of read(). If no record follows `from`, the watcher runs at the next commit.
   void watch(PartitionRef partition, std::optional<View> view, Offset from, Isolation isolation, std::weak_ptr<const Watcher> watcher,
              Completion<OffsetBounds> done);

@@ -136,6 +136,19 @@ class OneDaemon(unittest.TestCase):
         for limit in 1000, 30_000, 1 << 20:
             self.assertEqual(self.consumed(f"-Xfetch.message.max.bytes={limit}"), lines(0, 600))
 
+    def test_one_response_has_the_producers_blocks_between_converted_batches(self):
+        self.start()
+        sent = {first: zstd(records(lines(first, 20)), "-19") for first in (1, 22, 42)}
+        for first in 0, 1, 21, 22, 42, 62:
+            self.produce(batch(sent[first], 20, attributes=ZSTD) if first in sent else batch(records(lines(first, 1)), 1))
+        for offset, spans in (0, [(0, 1), (1, 20), (21, 1), (22, 20), (42, 20), (62, 1)]), (30, [(22, 20), (42, 20), (62, 1)]):
+            served = split(self.fetch(offset))
+            self.assertEqual([(base, count) for base, count, _ in served], spans)
+            for base, _, data in served:
+                if base in sent:
+                    self.assertEqual(data[10:], sent[base][6:])
+        self.assertEqual(self.consumed(), lines(0, 63))
+
     def test_unusual_batches_are_converted(self):
         self.start()
         plain, large = records(lines(0, 10)), [b"x" * (3 << 20)] * 3

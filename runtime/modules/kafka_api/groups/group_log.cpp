@@ -56,8 +56,8 @@ Result<LoadedCoordinator> GroupLog::load(const Term& term) {
   client::ReadRequest request{.from = bounds.first, .records_max = 100'000, .whole_entries = true};
   const auto ask_records = [&](auto done) { leader_.read(term.partition, term.view, request, std::move(done)); };
   while (request.from < end) {
-    SLUICE_TRY(client::LeaderRead stored, client::Answer<client::LeaderRead>::wait(kGroupLogTimeout, ask_records));
-    SLUICE_TRY(const client::ReadResult read, stored.decode());
+    SLUICE_TRY(auto runs, client::Answer<std::vector<client::LeaderRead>>::wait(kGroupLogTimeout, ask_records));
+    SLUICE_TRY(const client::ReadResult read, runs.front().decode());
     for (const client::LogRecord& found : read.records) {
       if (auto applied = loaded.replay(found.offset, found.record.key.value_or(Bytes()), found.record.payload); !applied) {
         return fail(std::move(applied).error().with("offset", std::to_string(found.offset.value())));

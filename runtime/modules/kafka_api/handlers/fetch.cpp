@@ -110,7 +110,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     bool skipped_gap = false;    // `from` has moved past offsets without records
     // A shard writes these two.
     Result<client::OffsetBounds> bounds{};
-    std::optional<Result<client::LeaderRead>> read{};
+    std::optional<Result<std::vector<client::LeaderRead>>> read{};
   };
 
   [[nodiscard]] client::Isolation isolation() const { return isolation_of(call_.request.isolation_level); }
@@ -247,7 +247,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                                         .whole_entries = true,
                                         .isolation = isolation(),
                                         .forwards_kafka_batches = accepts_zstd(part)};
-      broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::LeaderRead> read) {
+      broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<std::vector<client::LeaderRead>> read) {
         part.read = std::move(read);
         self->arrive(&Fetch::encode_reads);
       });
@@ -258,33 +258,42 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   void encode_reads() {
     for (std::size_t i = first_read_, end = next_part_; i < end; ++i) {
       Part& part = parts_[i];
-      if (is_full_ || i > next_part_) part.read.reset();
-      if (!part.read) continue;
-      if (*part.read && can_forward(part, (*part.read)->stored)) {
-        forward(part, (*part.read)->stored);
-        part.read.reset();
+      auto read = std::exchange(part.read, std::nullopt);
+      if (is_full_ || i > next_part_ || !read) continue;
+      if (!*read) {
+        fail_read(part, read->error());
         continue;
       }
-      Result<client::ReadResult> read = *part.read ? (*part.read)->decode() : fail(part.read->error());
-      if (read && !read->records.empty() && part.records.empty()) part.producer_codec = (*part.read)->producer_codec;
-      part.read.reset();
-      const bool reaches_marker = read && ends_on_marker(part, *read);
-      if (reaches_marker && read->records.empty()) {
-        add_marker(part, part.bounds->end);
-      } else if (read && read->records.empty() && read->next > part.from) {
-        skip_gap(part, *read);
-        // Read again from this part on: some clients cross a gap only if the response has a record after it.
-        if (part.from < part.bounds->end && !stops_skipping(part)) next_part_ = i;
-      } else if (read) {
-        // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
-        if (!read->records.empty()) read->next = read->records.back().offset.next();
-        encode(part, *read);
-        if (reaches_marker && part.from == read->next) add_marker(part, part.bounds->end);
-      } else if (part.records.empty()) {
-        set_error(*part.out, to_refusal(read.error()).code);
+      for (client::LeaderRead& run : **read) {
+        if (is_full_ || run.from != part.from) break;
+        can_forward(part, run.stored) ? forward(part, run.stored) : convert(i, run);
       }
     }
     read_some();
+  }
+
+  void fail_read(Part& part, const Error& error) {
+    if (part.records.empty()) set_error(*part.out, to_refusal(error).code);
+  }
+
+  void convert(std::size_t part_index, client::LeaderRead& run) {
+    Part& part = parts_[part_index];
+    Result<client::ReadResult> read = run.decode();
+    if (!read) return fail_read(part, read.error());
+    if (!read->records.empty() && part.records.empty()) part.producer_codec = run.producer_codec;
+    const bool reaches_marker = ends_on_marker(part, *read);
+    if (reaches_marker && read->records.empty()) {
+      add_marker(part, part.bounds->end);
+    } else if (read->records.empty() && read->next > part.from) {
+      skip_gap(part, *read);
+      // Read again from this part on: some clients cross a gap only if the response has a record after it.
+      if (part.from < part.bounds->end && !stops_skipping(part)) next_part_ = part_index;
+    } else {
+      // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
+      if (!read->records.empty()) read->next = read->records.back().offset.next();
+      encode(part, *read);
+      if (reaches_marker && part.from == read->next) add_marker(part, part.bounds->end);
+    }
   }
 
   static bool ends_on_marker(const Part& part, const client::ReadResult& read) {
