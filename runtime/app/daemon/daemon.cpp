@@ -577,6 +577,7 @@ void run_daemon(const Console& console, const RunOptions& options) {
                  config->log.format == "json" ? logging::Format::kJson : logging::Format::kText);
   if (const auto valid = require_valid_job_file(*config); !valid) leave(console.report(valid.error()), true);
   raise_file_limit();
+  limit_heap_arenas();
   const auto allowed = config->shutdown_deadline;
   Daemon daemon(*std::move(config), options, std::move(notify_socket), departure);
   if (const auto started = daemon.start(); !started) {

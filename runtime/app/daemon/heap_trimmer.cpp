@@ -8,8 +8,11 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <cstdlib>
 #include <fstream>
 #include <mutex>
+
+#include "runtime/base/cpu_count.hpp"
 
 namespace sluice::app {
 namespace {
@@ -46,6 +49,10 @@ std::uint64_t HeapTrimmer::check(std::uint64_t lowest, const std::function<std::
   if (resident <= std::max(kResidentBytesMin, lowest + (lowest / 8))) return std::min(lowest, resident);
   trim();
   return resident_bytes();
+}
+
+void limit_heap_arenas() {
+  if (std::getenv("MALLOC_ARENA_MAX") == nullptr) ::mallopt(M_ARENA_MAX, static_cast<int>(2 * usable_cpus()));
 }
 
 }  // namespace sluice::app

@@ -26,4 +26,8 @@ class HeapTrimmer {
   std::jthread thread_;
 };
 
+// Limits glibc to two arenas for each usable CPU, unless MALLOC_ARENA_MAX is set. A trim frees neither the top of an arena nor the space
+// between its live blocks, so each arena grows to the most that any of its threads has needed. Call it before the threads start.
+void limit_heap_arenas();
+
 }  // namespace sluice::app
