@@ -44,6 +44,11 @@ bool is_one_zstd_frame(Bytes input) {
          ZSTD_findFrameCompressedSize(input.data(), input.size()) == input.size();
 }
 
+// libzstd skips such a block when it decodes block by block, and refuses it when it decodes a whole frame. `block` has at least its header.
+bool is_empty_compressed_block(Bytes block) {
+  return (block[0] | std::byte{1}) == std::byte{5} && load_le<std::uint16_t>(&block[1]) == 0;
+}
+
 std::optional<std::size_t> decompress_zstd(Bytes input, MutableBytes output) {
   if (!is_one_zstd_frame(input)) return std::nullopt;
   auto* const context = zstd_context<ZSTD_DCtx, ZSTD_createDCtx, ZSTD_freeDCtx>();
@@ -58,6 +63,7 @@ std::optional<std::size_t> decompress_zstd_blocks(Bytes input, MutableBytes outp
   std::size_t size = 0;
   while (const std::size_t wanted = ZSTD_nextSrcSizeToDecompress(context)) {
     if (wanted > input.size()) return std::nullopt;
+    if (ZSTD_nextInputType(context) == ZSTDnit_blockHeader && is_empty_compressed_block(input)) return std::nullopt;
     const auto added = zstd_size(ZSTD_decompressContinue(context, output.data() + size, output.size() - size, input.data(), wanted));
     if (!added) return std::nullopt;
     size += *added;

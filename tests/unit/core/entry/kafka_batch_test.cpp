@@ -112,6 +112,14 @@ TEST(KafkaBatch, ABlockThatExpandsBeyond128KiBIsNotKept) {
   EXPECT_FALSE(build_kafka_batch(frame_with(11)));
 }
 
+TEST(KafkaBatch, AnEmptyCompressedBlockIsNotKept) {
+  const auto frame_after = [](std::string_view block) {
+    return raw_zstd_frame(kExampleRecords, std::string(kStreamedFrameHeader) + std::string(block));
+  };
+  EXPECT_TRUE(build_kafka_batch(frame_after("\0\0\0"sv))) << "an empty raw block";
+  EXPECT_FALSE(build_kafka_batch(frame_after("\x04\0\0"sv)));
+}
+
 TEST(KafkaBatch, AWrongUncompressedSizeIsAnError) {
   const SharedEntry entry = stamp_kafka_batch(build_kafka_batch(raw_zstd_frame(kExampleRecords)).value());
   for (const std::uint32_t size : {105U, 107U}) {
