@@ -71,11 +71,10 @@ struct ReadOutcome {
   // Batches and gaps in order, or one block of the compacted prefix. The first may begin before `from`. A gap stands in for each
   // transaction marker, and for each aborted batch that the isolation hides.
   std::vector<entry::SharedEntry> entries;
-  Offset high_watermark;  // one past the newest committed offset that the isolation allows
-  Offset gap_end{};       // compaction has left no record between `from` and this offset
-  // Set by a read of the compacted prefix: its end, and the number of records in the blocks after the returned one.
-  Offset prefix_end{};
-  std::uint64_t prefix_records_after = 0;
+  Offset high_watermark;                   // one past the newest committed offset that the isolation allows
+  Offset gap_end{};                        // compaction has left no record between `from` and this offset
+  Offset prefix_end{};                     // of the compacted prefix, when the read began
+  std::uint64_t prefix_records_after = 0;  // for a read of that prefix: the records in the blocks after the returned one
 };
 
 // What this replica has done as the primary, since it was opened.

@@ -66,7 +66,8 @@ void PartitionHost::read_now(const ReadRequest& request, Completion<ReadOutcome>
   const auto cursor = std::ranges::find(cursors_, request.from, &log::ReadCursor::offset);
   if (cursor != cursors_.end()) from_log.cursor = *cursor;
   const Offset high_watermark = readable_end(request);
-  auto answer = [this, request, high_watermark, done = std::move(done)](Result<log::ReadResult> outcome) mutable {
+  const Offset prefix_end = state_.prefix().end;
+  auto answer = [this, request, high_watermark, prefix_end, done = std::move(done)](Result<log::ReadResult> outcome) mutable {
     if (!outcome) {
       group_.mend(outcome.error());
       // Retention may have passed the reader between the check and the read.
@@ -75,7 +76,8 @@ void PartitionHost::read_now(const ReadRequest& request, Completion<ReadOutcome>
       return done(fail(out_of_range_error(options_.name, request.from, view().first_offset, state_.next_offset())));
     }
     remember_cursor(outcome->cursor);
-    apply_isolation(request, {std::move(outcome->entries), high_watermark}, std::move(done));
+    apply_isolation(request, {.entries = std::move(outcome->entries), .high_watermark = high_watermark, .prefix_end = prefix_end},
+                    std::move(done));
   };
   group_.log().read(from_log, group_.tracked<log::ReadResult>(std::move(answer)));
 }

@@ -230,6 +230,20 @@ class OneDaemon(unittest.TestCase):
         expected = [b"%d %d source=shop %b" % (offset, offset % 10, lines(offset, 1)[0]) for offset in range(91, 100)] + [b"100 0 source=shop "]
         wait_for(lambda: self.consumed(r"-f%o %k %h %s\n") == expected, "the compaction", seconds=60)
 
+    def test_a_batch_in_which_compaction_has_stopped_is_served_without_the_removed_records(self):
+        self.start({"cleanup.policy": "compact", "delete.retention.ms": "1000"})
+        self.daemon.deploy("out", connector("out", "null_sink", "kafka/t"))
+        self.daemon.cli("reload")
+        kcat(self.servers, "-P", "-t", "t", "-K:", stdin=b"0:first\n")
+        wait_for(lambda: self.daemon.delivered("out") == 1, "the sink")
+        self.daemon.cli("connector", "pause", "out")
+        keyed = b"".join(b"%d:%b\n" % (number % 10, value) for number, value in enumerate(lines(1, 99), 1))
+        kcat(self.servers, "-P", "-t", "t", "-zzstd", "-K:", "-Xlinger.ms=1000", stdin=keyed)
+        self.assertEqual(self.spans(50), [(1, 99)])
+        self.daemon.cli("connector", "seek", "out", "--offset", "50")
+        wait_for(lambda: self.consumed(r"-f%o\n") == [b"%d" % offset for offset in range(40, 100)], "the compaction", seconds=60)
+        self.assertEqual(self.spans(50), [(50, 50)])
+
     def test_batches_are_kept_from_feature_level_six(self):
         self.start(sample="d7eadeb5")
         self.produce(zstd_batch(lines(0, 10)))
