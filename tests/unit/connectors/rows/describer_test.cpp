@@ -18,6 +18,10 @@ constexpr std::string_view kMysqlNative = R"({"day":["mysql:date",-1,0,1082,-1]}
 const Rules kPostgres{.reads_native_types = true, .prefers_native_types = true};
 const Rules kMysql{.reads_native_types = true, .uses_closest_types = true};
 
+// The result belongs to the describer, and not to the temporary arguments.
+#if __has_cpp_attribute(gnu::no_dangling)
+[[gnu::no_dangling]]
+#endif
 const Description& describe(Describer& describer, const Headers& headers, const std::vector<mirror::Field>& fields = {}) {
   std::vector<sluice_header> listed;
   for (const auto& [name, value] : headers) listed.push_back({abi_text(name), abi_bytes(value)});
