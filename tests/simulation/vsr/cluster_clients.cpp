@@ -117,6 +117,7 @@ void Cluster::ask_at(std::uint8_t node, std::size_t who) {
 
 // Whoever waits here is answered when the entry is committed, by the primary that took it.
 void Cluster::answer_clients(std::uint8_t node) {
+  if (!effects_->commit) return;  // a fenced replica has no effects
   Node& it = nodes_[node];
   const Op commit = *effects_->commit;
   std::erase_if(it.waiting, [&](const OpId& entry) {
