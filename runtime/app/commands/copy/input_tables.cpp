@@ -12,9 +12,9 @@
 
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
+#include "runtime/app/commands/copy/earlier_tables.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
-#include "runtime/app/commands/copy/load_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"

@@ -12,18 +12,14 @@
 
 namespace sluice::app {
 
+// Identifies the SOURCE of the command in the ledger.
+[[nodiscard]] std::string source_digest(const CopyJob& job);
 // Whether the table still has the files that the ledger names. An empty table has lost them, except to a running --follow.
 [[nodiscard]] bool has_known_files(const CopyOptions& options, const TableFacts& table);
 // Fails if the load must skip known files, and the user may not use the ledger.
 [[nodiscard]] Result<void> check_ledger(const CopyOptions& options, const TableFacts& table);
 // The member `ledger` of the sink's setting `load`.
 [[nodiscard]] boost::json::object ledger_setting(const CopyOptions& options, const WorkDirectory& work, const StagedLoad& load);
-
-// A directory has one table or several, depending on today's files, but a load that skips files must use the tables of its earlier ones.
-// Gives a table its earlier name if further files have shortened it, or if its files have moved.
-// Returns whether the only one of `tables` is named after its files instead of the directory. Fails if the directory's has become several.
-[[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
-                                               std::vector<InputTable>& tables);
 
 // Deletes the list of an earlier survey, and returns the argument `files` for the next. It is null if the copy needs no list.
 [[nodiscard]] boost::json::value prepare_selection(const CopyJob& job, const std::filesystem::path& work, const TableFacts& table);
