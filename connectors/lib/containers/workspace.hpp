@@ -27,12 +27,15 @@ class ExpansionLimit {
   std::uint64_t left_;
 };
 
+class SheetChoices;
+
 // What the steps of unpacking one file share.
 struct Workspace {
   std::string directory;
   std::stop_token stop;
   ExpansionLimit inflated;
-  ExpansionLimit sheet_text;  // shared strings and empty cells make a sheet's text larger than its XML
+  ExpansionLimit sheet_text;        // shared strings and empty cells make a sheet's text larger than its XML
+  SheetChoices* choices = nullptr;  // null if all sheets are read with their default ranges
 };
 
 // A nameless file that is written and then read at any offset, in a few MiB of memory. The functions throw ContainerError.
