@@ -113,7 +113,8 @@ class Unpacker {
 
 }  // namespace
 
-bool unpack(const std::string& path, const std::string& directory, std::vector<readers::SurveyInput>& inputs, const std::stop_token& stop) {
+bool unpack(const std::string& path, const std::string& directory, std::vector<readers::SurveyInput>& inputs, const std::stop_token& stop,
+            SheetChoices* choices) {
   if (is_lock_file(path) && readers::format_extension(path).starts_with(".xl")) {
     inputs.push_back({.shown = path, .unreadable = "it is Excel's lock file"});
     return true;
@@ -123,7 +124,7 @@ bool unpack(const std::string& path, const std::string& directory, std::vector<r
   const ExpansionLimit limit(std::filesystem::file_size(path, reported_later));
   std::filesystem::create_directory(directory, reported_later);
   const auto before = std::ssize(inputs);
-  Unpacker({directory, stop, limit, limit}, inputs).add_container(path, path, 1);
+  Unpacker({directory, stop, limit, limit, choices}, inputs).add_container(path, path, 1);
   const auto is_empty = [](const readers::SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); };
   if (std::all_of(inputs.begin() + before, inputs.end(), is_empty)) inputs.push_back({.shown = path, .unreadable = "it is empty"});
   return true;

@@ -11,9 +11,11 @@
 
 namespace sluice::containers {
 
+class SheetChoices;
+
 // Returns false if the file is neither. Otherwise it writes each member or sheet to `directory`, and adds it to `inputs` without `name`
 // and `read`. A file there keeps its inode while its content is the same, so a load can resume. Throws ContainerError and CancelledError.
 [[nodiscard]] bool unpack(const std::string& path, const std::string& directory, std::vector<readers::SurveyInput>& inputs,
-                          const std::stop_token& stop);
+                          const std::stop_token& stop, SheetChoices* choices = nullptr);
 
 }  // namespace sluice::containers
