@@ -21,11 +21,16 @@ inline constexpr const char* kLedgerKey = "table_name, entry";
 // The entries of one target table, in a ledger that exists.
 struct FileLedger {
   using Rows = std::vector<std::vector<std::string>>;
+  enum class System : std::uint8_t { kPostgres, kMysql, kSqlite };
 
   std::string name;    // quoted
   std::string target;  // unquoted
   std::function<Rows(const std::string& query)> select;
   std::function<std::string(std::string_view text)> literal;
+  // These serve the deletion of a changed file's rows.
+  System system = System::kSqlite;
+  std::string schema = {};   // unquoted; only for PostgreSQL
+  std::string staging = {};  // the unquoted name of the load's staging table
 
   struct Known {
     std::uint64_t files = 0;

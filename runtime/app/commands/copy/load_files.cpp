@@ -102,6 +102,12 @@ Result<json::value> selected_inputs(const fs::path& work) {
   return std::move(list.at("inputs"));
 }
 
+bool selection_amends_ledger(const fs::path& work) {
+  boost::system::error_code invalid;
+  const json::value list = json::parse(files::read(work / kSelectionFile, kSelectionBytesMax).value_or(""), invalid);
+  return !invalid && value_field(list, "amends") == true;
+}
+
 Result<void> check_selection_unchanged(const fs::path& work) {
   SLUICE_TRY(const json::value inputs, selected_inputs(work));
   for (const json::value& input : inputs.get_array()) {

@@ -25,6 +25,8 @@ namespace sluice::app {
 [[nodiscard]] boost::json::value prepare_selection(const CopyJob& job, const std::filesystem::path& work, const TableFacts& table);
 // The member `inputs` of the source's plan, from the survey's list.
 [[nodiscard]] Result<boost::json::value> selected_inputs(const std::filesystem::path& work);
+// Whether the survey's list must be recorded even without new rows, because a file was renamed or has lost all its rows.
+[[nodiscard]] bool selection_amends_ledger(const std::filesystem::path& work);
 // Fails if a local file on that list has changed since the survey.
 [[nodiscard]] Result<void> check_selection_unchanged(const std::filesystem::path& work);
 

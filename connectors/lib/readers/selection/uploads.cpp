@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/selection/uploads.hpp"
+
+#include <fnmatch.h>
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "connectors/lib/readers/csv_types.hpp"
+#include "connectors/lib/readers/survey/problem.hpp"
+
+namespace sluice::readers {
+namespace {
+
+constexpr std::string_view kOfficeLockPrefix = "~$";
+constexpr auto kUploadSuffixes =
+    std::to_array<std::string_view>({".part", ".partial", ".filepart", ".crdownload", ".opdownload", ".download", ".tmp", ".temp",
+                                     ".uploading", ".inprogress", ".incomplete", "._copying_"});
+
+}  // namespace
+
+bool has_temporary_name(const std::string& path) {
+  const std::string name = folded_name(without_directory(path));
+  return name.starts_with(kOfficeLockPrefix) ||
+         std::ranges::any_of(kUploadSuffixes, [&](std::string_view suffix) { return name.ends_with(suffix); });
+}
+
+std::optional<SurveyInput> skipped_upload(const std::string& path, const std::vector<std::string>& patterns) {
+  if (!has_temporary_name(path)) return std::nullopt;
+  const std::string name = without_directory(path);
+  const auto asks_for_it = [&](const std::string& pattern) {
+    return has_temporary_name(pattern) && ::fnmatch(without_directory(pattern).c_str(), name.c_str(), 0) == 0;
+  };
+  if (std::ranges::any_of(patterns, asks_for_it)) return std::nullopt;
+  SurveyInput input;
+  input.shown = path;
+  input.unreadable = name.starts_with(kOfficeLockPrefix) ? "it is Excel's lock file" : "it is an unfinished upload";
+  return input;
+}
+
+bool is_skipped_upload(const SurveyInput& input) {
+  return !input.unreadable.empty() && has_temporary_name(input.shown);
+}
+
+}  // namespace sluice::readers
