@@ -69,7 +69,10 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   if (!job.is_sql_load() && survey.problem) survey.problem->is_bad_row = false;
   if (survey.selection) add_selection_notes(job.options, *survey.selection, survey.notes);
   CopyOptions options = job.options;
-  if (selects_files(options) && survey.rows == 0) {
+  // A member that has only a header still creates or empties its table.
+  const bool is_empty_table = !job.input.directory.empty() && (options.replace || !table.is_present()) && !survey.columns.empty() &&
+                              survey.selection && survey.selection->held.empty() && survey.selection->unfinished.empty();
+  if (selects_files(options) && survey.rows == 0 && !is_empty_table) {
     // Without new rows, the options have no columns to name.
     survey.columns.clear();
     options.types = options.key = {};
