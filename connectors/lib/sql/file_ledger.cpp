@@ -56,18 +56,15 @@ void write_ledger_rows(const FileLedger::Rows& rows, const std::string& path) {
   if (!(std::ofstream(path) << text << std::flush)) refuse_load("cannot write " + path);
 }
 
-// The table and path of each file of the SOURCE that is in none of today's tables. They matter only while one of these has no files.
-FileLedger::Rows files_under_other_names(const FileLedger& ledger, const LedgerSettings& load, const std::string& of_source) {
-  std::string query = fmt::format("SELECT table_name, file_name FROM {} WHERE {}", ledger.name, of_source);
-  if (load.source_tables.empty()) return ledger.select(query);
-  std::vector<std::string> names;
+// The table, path and details of each file of the SOURCE. They matter only while one of today's tables has no files.
+FileLedger::Rows files_of_source(const FileLedger& ledger, const LedgerSettings& load, const std::string& of_source) {
   std::string is_any_new = "SELECT CASE";
   for (const std::string& table : load.source_tables) {
-    is_any_new += fmt::format(" WHEN NOT EXISTS (SELECT 1 FROM {} WHERE table_name = {} AND {}) THEN 1", ledger.name,
-                              names.emplace_back(ledger.literal(table)), of_source);
+    is_any_new += fmt::format(" WHEN NOT EXISTS (SELECT 1 FROM {} WHERE table_name = {} AND {}) THEN 1", ledger.name, ledger.literal(table),
+                              of_source);
   }
-  if (ledger.select(is_any_new + " ELSE 0 END").at(0).at(0) == "0") return {};
-  return ledger.select(fmt::format("{} AND table_name NOT IN ({})", query, fmt::join(names, ", ")));
+  if (!load.source_tables.empty() && ledger.select(is_any_new + " ELSE 0 END").at(0).at(0) == "0") return {};
+  return ledger.select(fmt::format("SELECT table_name, file_name, details FROM {} WHERE {}", ledger.name, of_source));
 }
 
 }  // namespace
@@ -76,8 +73,7 @@ FileLedger::Known FileLedger::export_entries(const LedgerSettings& load) const {
   if (!load.source.empty()) {
     const std::string of_source = "details LIKE " + literal('%' + load.source + '%');
     const Rows own = select(fmt::format("SELECT entry FROM {} WHERE table_name = {} AND {} LIMIT 1", name, literal(target), of_source));
-    if (load.lists_others)
-      write_ledger_rows(own.empty() ? files_under_other_names(*this, load, of_source) : Rows(), load.directory + "/other-files.json");
+    if (load.lists_others) write_ledger_rows(files_of_source(*this, load, of_source), load.directory + "/other-files.json");
     return {.files = own.size()};
   }
   const Rows rows = select(fmt::format(

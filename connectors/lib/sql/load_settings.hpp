@@ -38,8 +38,8 @@ struct LedgerSettings {
   std::uint64_t last_entry = 0;   // as `describe` has returned it
   // With this digest of a SOURCE, `describe` only tells whether the table has one of its files.
   std::string source = {};
-  bool lists_others = false;                    // if it has none, `describe` also lists the files of the SOURCE in other tables
-  std::vector<std::string> source_tables = {};  // the tables that this SOURCE has today, if it has several
+  bool lists_others = false;                    // `describe` also lists the files of the SOURCE in all tables
+  std::vector<std::string> source_tables = {};  // it lists none if each of these tables has one
 };
 
 struct LoadSettings {
