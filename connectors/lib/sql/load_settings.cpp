@@ -53,6 +53,7 @@ LoadSettings load_settings_of(JsonValue root) {
                             .is_new = column["is_new"].as_bool().value_or(false),
                             .is_inferred = column["is_inferred"].as_bool().value_or(false),
                             .retype = column["retype"].as_bool().value_or(false)});
+    if (column["is_interval"].as_bool() == true) load.columns.back().type.notation = {.kind = Notation::Kind::kInterval};
   }
   if (load.mode == LoadMode::kUpsert && load.key.empty()) throw std::invalid_argument("an upsert needs `key`");
   return load;
