@@ -58,8 +58,10 @@ struct SelectedFiles {
   std::vector<std::string> unfinished{};
   std::vector<std::string> notes{};
   std::vector<SurveyProblem> held{};
+  std::vector<std::string> uploads{};  // skipped, because they are unfinished
+  std::vector<std::string> emptied{};  // corrected files that have lost all their rows
 };
-BOOST_DESCRIBE_STRUCT(SelectedFiles, (), (loaded, known, repeated, unfinished, notes, held))
+BOOST_DESCRIBE_STRUCT(SelectedFiles, (), (loaded, known, repeated, unfinished, notes, held, uploads, emptied))
 
 struct InputSurvey {
   std::uint64_t rows = 0;
