@@ -15,11 +15,33 @@ struct SheetFacts {
   struct Column {
     std::uint64_t text_row = 0;  // the last row whose text would pass for a value of another type
     std::string text = {};
-    bool has_fraction = false;  // a stored number has a decimal point
+    bool has_fraction = false;     // a stored number has a decimal point
+    bool has_long_number = false;  // a stored number has more digits than Excel shows
+    bool has_duration = false;
+    std::size_t number = 0;  // its position if the text had all empty columns, from 1
+    std::string name = {};   // unless the range has a header
+  };
+  // Rows that look like totals or notes.
+  struct OddRows {
+    std::uint64_t first_row = 0;  // 0 if there are none
+    std::string rows = {};        // "7 and 21 to 23"
+    // The range without them is `first_column`, the header's row and `range_end`. The latter is empty if it would be too long.
+    std::string first_column = {};
+    std::string range_end = {};
   };
 
   std::vector<Column> columns = {};
   std::vector<std::string> notes = {};
+  std::uint32_t first_row = 0;  // of the range; 0 if the survey looks for the header
+  bool has_header = true;
+  bool has_chosen_end = false;  // the user has named the last row
+  OddRows odd = {};
+  std::string cells_below = {};  // which the range leaves out, such as "the cell A9"
+  // These are for --sheet.
+  std::string name = {};                   // of the sheet, as that option takes it
+  bool is_chosen = false;                  // the option has this name
+  std::string table = {};                  // as the option gives it. The command sets it for other sheets too.
+  std::vector<std::string> unchosen = {};  // the workbook's sheets that the option leaves out, named as in the last part of `shown`
 
   [[nodiscard]] std::string to_json() const;
 };
@@ -29,6 +51,7 @@ class InputList {
   struct Entry {
     std::string name;  // of an unpacked file: the path of its archive or workbook, a slash, and its name in there
     std::shared_ptr<const SheetFacts> sheet;
+    bool is_csv = false;  // like the files beside it, although neither its name nor its content shows that
   };
 
   // Returns null if `path` is empty. Throws ConfigError.

@@ -59,7 +59,7 @@ class FilePass final : private Consumer {
         assumed_(assumed),
         recognised_(recognised),
         columns_(columns),
-        extension_(format_extension(input.name)),
+        extension_(input.is_csv ? ".csv" : format_extension(input.name)),
         place_{.file = &input.shown},
         file_{.layout = {.encoding = options_.lines.encoding}} {}
 

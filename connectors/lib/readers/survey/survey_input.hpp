@@ -43,6 +43,7 @@ struct SurveyInput {
   bool is_continuation = false;  // it holds the rows that a loaded file has gained
   // Gets the decompressed chunks of each pass, and an empty one at the end.
   std::function<void(std::uint64_t offset, std::string_view chunk)> on_content = {};
+  bool is_csv = false;  // whatever its name
 
   [[nodiscard]] bool is_object() const { return identity.empty(); }
 };

@@ -13,6 +13,7 @@ struct CopyOptions {
   std::string source{};
   std::vector<std::string> rest{};  // further source files, as a shell expands a glob, and then the destination
   std::vector<std::string> tables{};
+  std::vector<std::string> sheets{};  // SHEET[!RANGE][=TABLE], which the source reads
   std::string format{};
   std::string compression{};
   bool follow = false;
