@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Unpacking fails with a ContainerError, or gives files in its directory. A sheet's text has no malformed row.
-// An input that starts with PK is an archive. Any other has a workbook's rows, shared strings and number format, divided by NUL bytes.
+// An input that starts with PK is an archive. Any other has a workbook's rows, shared strings, number format, two declared tables and two
+// values of --sheet, divided by NUL bytes. The --sheet that a note suggests must be valid.
 #include <fmt/format.h>
 #include <unistd.h>
 #include <zlib.h>
@@ -15,6 +16,7 @@
 
 #include <sluice/json_document.hpp>
 
+#include "connectors/lib/containers/sheet_choices.hpp"
 #include "connectors/lib/containers/unpack.hpp"
 #include "connectors/lib/readers/survey/survey.hpp"
 
@@ -42,14 +44,18 @@ std::string stored_archive(const std::vector<std::pair<std::string, std::string>
                      little_endian(body.size(), 6));
 }
 
-std::string workbook_of(const std::string& input) {
+std::string workbook_of(const std::string& input, std::vector<std::string>& sheets) {
   std::istringstream stream(input);
-  std::array<std::string, 3> parts;
+  std::array<std::string, 7> parts;
   for (std::string& part : parts) std::getline(stream, part, '\0');
+  std::copy_if(parts.begin() + 5, parts.end(), std::back_inserter(sheets), [](const std::string& value) { return !value.empty(); });
   return stored_archive(
       {{"xl/workbook.xml", fmt::format(R"(<w><workbookPr date1904="{}"/><sheet name="s" id="1"/></w>)", input.size() % 2)},
        {"xl/_rels/workbook.xml.rels", R"(<Relationship Id="1" Type="worksheet" Target="s"/>)"},
        {"xl/s", fmt::format("<sheetData>{}</sheetData>", parts[0])},
+       {"xl/_rels/s.rels", R"(<r><Relationship Id="1" Type="table" Target="1"/><Relationship Id="2" Type="table" Target="2"/></r>)"},
+       {"xl/1", fmt::format("<t>{}</t>", parts[3])},
+       {"xl/2", fmt::format("<t>{}</t>", parts[4])},
        {"xl/sharedStrings.xml", fmt::format("<sst>{}</sst>", parts[1])},
        {"xl/styles.xml", fmt::format(R"(<s><numFmts><numFmt numFmtId="9" formatCode="{}"/></numFmts>)"
                                      R"(<cellXfs><xf/><xf numFmtId="9"/><xf numFmtId="14"/><xf numFmtId="46"/></cellXfs></s>)",
@@ -72,10 +78,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace sluice;
   const std::string given(reinterpret_cast<const char*>(data), size);
   const Scratch scratch;
-  std::ofstream(scratch.path / "in") << (given.starts_with("PK") ? given : workbook_of(given));
+  std::vector<std::string> sheets;
+  std::ofstream(scratch.path / "in") << (given.starts_with("PK") ? given : workbook_of(given, sheets));
+  containers::SheetChoices choices(sheets);
   std::vector<readers::SurveyInput> inputs;
   try {
-    if (!containers::unpack(scratch.path / "in", scratch.path / "out", inputs, {})) return 0;
+    if (!containers::unpack(scratch.path / "in", scratch.path / "out", inputs, {}, &choices)) return 0;
   } catch (const containers::ContainerError&) {
     return 0;
   }
@@ -85,6 +93,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (!input.unreadable.empty()) continue;
     if (std::filesystem::path(input.path).parent_path() != scratch.path / "out" || input.size != std::filesystem::file_size(input.path))
       std::abort();
+    if (input.sheet && !input.sheet->odd.range_end.empty() &&
+        !containers::TableRange::parse(input.sheet->odd.first_column + "1" + input.sheet->odd.range_end)) {
+      std::abort();
+    }
     if (input.size > 100'000) return 0;
     std::ostringstream content;
     content << std::ifstream(input.path).rdbuf();

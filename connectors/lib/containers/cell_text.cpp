@@ -29,28 +29,28 @@ void append_clock(std::int64_t milliseconds, std::string& out) {
   if (milliseconds % 1000 != 0) fmt::format_to(std::back_inserter(out), ".{:03}", milliseconds % 1000);
 }
 
-// Returns false if the number is no date.
-bool append_serial(double serial, NumberRole role, bool counts_from_1904, std::string& out) {
+// Returns nothing if the number is no date.
+std::optional<StoredKind> append_serial(double serial, NumberRole role, bool counts_from_1904, std::string& out) {
   using namespace std::chrono_literals;
-  if (std::abs(serial) > kSerialMax) return false;
+  if (std::abs(serial) > kSerialMax) return std::nullopt;
   const std::int64_t total = std::llround(serial * kDayMilliseconds);
   const std::int64_t clock = (total % kDayMilliseconds + kDayMilliseconds) % kDayMilliseconds;
   const std::int64_t day = (total - clock) / kDayMilliseconds;
   // The 1900 system has no day 0.
   if (role == NumberRole::kDuration || (role == NumberRole::kTime ? day <= 0 : day == 0 && !counts_from_1904)) {
     append_clock(std::abs(total), out.append(total < 0 ? "-" : ""));
-    return true;
+    return role == NumberRole::kDuration || total < 0 ? StoredKind::kDuration : StoredKind::kClock;
   }
   const std::chrono::sys_days origin = counts_from_1904                 ? 1904y / 1 / 1
                                        : day > 0 && day < kFalseLeapDay ? 1899y / 12 / 31
                                                                         : 1899y / 12 / 30;
   const std::chrono::year_month_day date =
       !counts_from_1904 && day == kFalseLeapDay ? 1900y / 2 / 29 : std::chrono::year_month_day(origin + std::chrono::days(day));
-  if (date.year() < 1y || date.year() > 9999y) return false;
+  if (date.year() < 1y || date.year() > 9999y) return std::nullopt;
   fmt::format_to(std::back_inserter(out), "{:04}-{:02}-{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
                  static_cast<unsigned>(date.day()));
   if (clock != 0 || role != NumberRole::kDate) append_clock(clock, out.append(" "));
-  return true;
+  return StoredKind::kMoment;
 }
 
 // The UTF-16 code unit of _xHHHH_ at the start of the text.
@@ -73,6 +73,10 @@ void append_character(char32_t c, std::string& out) {
   const unsigned more = c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
   out += static_cast<char>(0xFF80U >> more | c >> (6 * more));
   for (unsigned left = more; left > 0; --left) out += static_cast<char>(0x80U | (c >> (6 * (left - 1)) & 0x3FU));
+}
+
+bool passes_for_value(std::string_view text) {
+  return readers::is_value(readers::shape_of_cell(text)) && values::kind_of_time(text) == TypeKind::kString;
 }
 
 }  // namespace
@@ -109,20 +113,30 @@ NumberRole role_of_format(std::string_view code) {
   return has_date ? (has_clock ? NumberRole::kTimestamp : NumberRole::kDate) : has_clock ? NumberRole::kTime : NumberRole::kNumber;
 }
 
-bool append_number(std::string_view stored, NumberRole role, bool counts_from_1904, std::string& out) {
+StoredKind append_number(double number, NumberRole role, bool counts_from_1904, std::string& out) {
+  if (const auto kind = role == NumberRole::kNumber ? std::nullopt : append_serial(number, role, counts_from_1904, out)) return *kind;
+  fmt::format_to(std::back_inserter(out), "{}", number == 0 ? 0.0 : number);
+  return StoredKind::kNumber;
+}
+
+bool append_text(std::string_view text, std::string& out) {
+  const std::size_t start = out.size();
+  for (const char c : text) append_escaped(c, out);
+  return passes_for_value(std::string_view(out).substr(start));
+}
+
+std::optional<StoredKind> append_xml_number(std::string_view stored, NumberRole role, bool counts_from_1904, std::string& out) {
   stored = readers::trim_cell(stored);
   // Some writers store integers that a double cannot hold.
   if (const auto plain = readers::read_plain_number(stored); plain && plain->scale == 0 && role == NumberRole::kNumber) {
     out += stored;
-    return true;
+    return StoredKind::kNumber;
   }
   if (stored.starts_with('+')) stored.remove_prefix(1);
   double number = 0;
   const auto [end, error] = std::from_chars(stored.data(), stored.data() + stored.size(), number);
-  if (error != std::errc() || end != stored.data() + stored.size() || !std::isfinite(number)) return false;
-  if (role == NumberRole::kNumber || !append_serial(number, role, counts_from_1904, out))
-    fmt::format_to(std::back_inserter(out), "{}", number == 0 ? 0.0 : number);
-  return true;
+  if (error != std::errc() || end != stored.data() + stored.size() || !std::isfinite(number)) return std::nullopt;
+  return append_number(number, role, counts_from_1904, out);
 }
 
 void append_iso_time(std::string_view stored, NumberRole role, std::string& out) {
@@ -131,10 +145,10 @@ void append_iso_time(std::string_view stored, NumberRole role, std::string& out)
   std::string text(stored);
   if (text.size() > 10 && text[10] == 'T') text[10] = ' ';
   if (role == NumberRole::kDate && text.size() > 10 && text.find_first_not_of(" 0:.", 10) == std::string::npos) text.resize(10);
-  append_text(text, out);
+  append_xml_text(text, out);
 }
 
-bool append_text(std::string_view stored, std::string& out) {
+bool append_xml_text(std::string_view stored, std::string& out) {
   const std::size_t start = out.size();
   for (std::size_t at = 0; at < stored.size(); ++at) {
     std::optional<char32_t> unit = stored[at] == '_' ? escaped_unit(stored.substr(at)) : std::nullopt;
@@ -149,8 +163,7 @@ bool append_text(std::string_view stored, std::string& out) {
     }
     append_character(*unit, out);
   }
-  const std::string_view text = std::string_view(out).substr(start);
-  return readers::is_value(readers::shape_of_cell(text)) && values::kind_of_time(text) == TypeKind::kString;
+  return passes_for_value(std::string_view(out).substr(start));
 }
 
 }  // namespace sluice::containers

@@ -36,12 +36,20 @@ void SharedStrings::close(std::string_view name) {
   current_.close(name);
   if (name != "si") return;
   buffer_.clear();
-  const bool passes_for_value = append_text(current_.value, buffer_);
+  store_buffer(append_xml_text(current_.value, buffer_));
+  current_.value.clear();
+}
+
+void SharedStrings::add(std::string_view text) {
+  buffer_.clear();
+  store_buffer(append_text(text, buffer_));
+}
+
+void SharedStrings::store_buffer(bool passes_for_value) {
   const auto bytes = std::bit_cast<std::array<char, sizeof(Entry)>>(
       Entry{texts_.size(), static_cast<std::uint32_t>(buffer_.size()), passes_for_value ? 1U : 0U});
   entries_.append({bytes.data(), bytes.size()});
   texts_.append(buffer_);
-  current_.value.clear();
 }
 
 bool SharedStrings::append(std::uint64_t index, std::string& out) {

@@ -32,6 +32,8 @@ class SharedStrings final : public XmlHandler {
   void close(std::string_view name) override;
   void text(std::string_view part) override { current_.text(part); }
 
+  // Adds UTF-8 that does not come from XML.
+  void add(std::string_view text);
   [[nodiscard]] std::uint64_t size() const { return entries_.size() / sizeof(Entry); }
   // As append_text(). `index` is below size().
   bool append(std::uint64_t index, std::string& out);
@@ -42,6 +44,8 @@ class SharedStrings final : public XmlHandler {
     std::uint32_t size;
     std::uint32_t passes_for_value;
   };
+
+  void store_buffer(bool passes_for_value);
 
   ScratchFile texts_;
   ScratchFile entries_;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+// Parses a worksheet of an .xlsx workbook.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "connectors/lib/containers/cell_text.hpp"
-#include "connectors/lib/containers/shared_strings.hpp"
+#include "connectors/lib/containers/sheet_cells.hpp"
 
 namespace sluice::containers {
 
@@ -14,14 +14,12 @@ namespace sluice::containers {
 struct CellContext {
   SharedStrings strings;
   std::vector<NumberRole> styles = {};
-  bool counts_from_1904 = false;
 };
 
 // Returns nothing for text that is not a decimal number.
 [[nodiscard]] std::optional<std::uint64_t> read_index(std::string_view text);
 
-// Writes the sheet as the text that SheetFacts describes. Returns nothing if it has no values. Throws ContainerError.
-[[nodiscard]] std::optional<readers::SurveyInput> unpack_sheet(ZipArchive& archive, const ZipArchive::Member& part, CellContext& context,
-                                                               const std::string& shown, Workspace& space);
+// Throws ContainerError and CancelledError.
+void read_sheet(ZipArchive& archive, const ZipArchive::Member& part, CellContext& context, SheetCells& cells);
 
 }  // namespace sluice::containers

@@ -10,6 +10,7 @@
 
 #include "connectors/lib/containers/container_error.hpp"
 #include "connectors/lib/containers/sheet.hpp"
+#include "connectors/lib/containers/workbook_writer.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::containers {
@@ -67,7 +68,6 @@ struct SheetList final : XmlHandler {
     if (name == "workbookPr" && (attributes["date1904"] == "1" || attributes["date1904"] == "true")) counts_from_1904 = true;
     if (name != "sheet") return;
     sheets.push_back({std::string(attributes["name"]), std::string(attributes["id"]), attributes["state"].ends_with("idden")});
-    std::ranges::replace(sheets.back().name, '/', '_');
     check_entries(sheets.size());
   }
 
@@ -94,6 +94,35 @@ struct StyleList final : XmlHandler {
   std::vector<NumberRole> styles;
 };
 
+struct TablePart final : XmlHandler {
+  void open(std::string_view name, const XmlAttributes& attributes) override {
+    if (name == "tableColumn" && table.columns.size() < kSheetColumnsMax) table.columns.emplace_back(attributes["name"]);
+    if (name != "table" || range) return;
+    range = CellRange::parse(attributes["ref"]);
+    table.name = attributes["displayName"].empty() ? attributes["name"] : attributes["displayName"];
+    table.has_header = attributes["headerRowCount"] != "0";
+    const std::uint64_t totals = read_index(attributes["totalsRowCount"]).value_or(0);
+    table.totals_rows = static_cast<std::uint32_t>(std::min<std::uint64_t>(totals, kSheetRowsMax));
+  }
+
+  DeclaredTable table;
+  std::optional<CellRange> range;
+};
+
+// `parts` has the parts that were read already. Excel drops a table that is damaged, and keeps its cells.
+std::vector<DeclaredTable> read_declared_tables(ZipArchive& archive, const std::string& sheet_part, std::set<std::uint64_t>& parts) {
+  std::vector<DeclaredTable> tables;
+  const Relationships related(archive, sheet_part);
+  for (const auto& [id, target] : related.by_id) {
+    const ZipArchive::Member* const part = target.type == "table" ? archive.find(target.part) : nullptr;
+    if (part == nullptr || !parts.insert(part->index).second) continue;
+    TablePart found;
+    read_xml_part(archive, *part, found);
+    if (found.range) tables.emplace_back(std::move(found.table)).range = *found.range;
+  }
+  return tables;
+}
+
 const ZipArchive::Member& required_part(const ZipArchive& archive, const std::string& name) {
   const ZipArchive::Member* const part = archive.find(name);
   if (part == nullptr) throw ContainerError(fmt::format("the workbook lacks its part {}", name));
@@ -114,29 +143,22 @@ void unpack_workbook(ZipArchive& archive, const std::string& main_part, const st
   const Relationships related(archive, main_part);
   StyleList styles;
   if (const auto* const part = archive.find(related.part_of_type("styles", "xl/styles.xml"))) read_xml_part(archive, *part, styles);
-  CellContext context{SharedStrings(space.directory), std::move(styles.styles), book.counts_from_1904};
+  CellContext context{SharedStrings(space.directory), std::move(styles.styles)};
   if (const auto* const part = archive.find(related.part_of_type("sharedStrings", "xl/sharedStrings.xml")))
     read_xml_part(archive, *part, context.strings);
-  std::vector<readers::SurveyInput> sheets;
+  WorkbookWriter writer(shown, book.counts_from_1904, space);
   std::set<std::uint64_t> parts;
-  std::set<std::string> names;
   for (const SheetList::Sheet& sheet : book.sheets) {
     const auto target = related.by_id.find(sheet.id);
     // Excel lists a module of macros as a hidden sheet without a part.
     if (target == related.by_id.end() ? sheet.is_hidden : target->second.type != "worksheet") continue;
     if (target == related.by_id.end()) throw ContainerError(fmt::format("the workbook has no part for the sheet {:?}", sheet.name));
     const ZipArchive::Member& part = required_part(archive, target->second.part);
-    if (!parts.insert(part.index).second || !names.insert(sheet.name).second)
-      throw ContainerError(fmt::format("the workbook lists the sheet {:?} twice", sheet.name));
-    std::optional<readers::SurveyInput> input = unpack_sheet(archive, part, context, fmt::format("{}/{}", shown, sheet.name), space);
-    if (input) sheets.emplace_back(std::move(*input)).is_hidden = sheet.is_hidden;
+    if (!parts.insert(part.index).second) throw ContainerError(fmt::format("the workbook lists the sheet {:?} twice", sheet.name));
+    writer.add_sheet({sheet.name, sheet.is_hidden, read_declared_tables(archive, target->second.part, parts)},
+                     [&](SheetCells& cells) { read_sheet(archive, part, context, cells); });
   }
-  const bool shows_one = std::ranges::count(sheets, false, &readers::SurveyInput::is_hidden) == 1;
-  for (readers::SurveyInput& sheet : sheets) {
-    sheet.sheet_number = inputs.size() + 1;
-    sheet.is_only_sheet = shows_one && !sheet.is_hidden;
-    inputs.push_back(std::move(sheet));
-  }
+  writer.finish(inputs);
 }
 
 }  // namespace sluice::containers

@@ -203,7 +203,7 @@ class Rules(SqliteCase):
         def patched(offset, form, value):
             return whole[:directory + offset] + struct.pack(form, value) + whole[directory + offset + struct.calcsize(form):]
 
-        wide = '<row><c r="XFD1"><v>1</v></c></row>' + "<row><c><v>1</v></c></row>" * 20_000
+        wide = rows_of([[1] * 16_384, *[[1]] * 20_000])
         for content, cause in ((patched(24, "<I", 1 << 30), "expands to more than 256 MiB"), (patched(24, "<I", 10), "t.csv is corrupt"),
                                (patched(16, "<I", 0), "t.csv is corrupt"), (patched(8, "<H", 1), "needs a password"), (whole[:-30], "truncated"),
                                (archive({"a": archive({"b": archive({"c": whole})})}), "nested more than 3"), (archive({}), "holds no table"),

@@ -62,7 +62,9 @@ PlanColumn read_plan_column(JsonValue column) {
           .form = read_value_form(column["form"].text()),
           .original = std::string(column["original"].text()),
           .rejects_padded = column["rejects_padded"].as_bool() == true,
-          .rejects_codes = column["rejects_codes"].as_bool() == true};
+          .rejects_codes = column["rejects_codes"].as_bool() == true,
+          .keeps_excel_digits = column["excel_digits"].as_bool() == true,
+          .has_durations = column["durations"].as_bool() == true};
 }
 
 }  // namespace
@@ -81,7 +83,8 @@ FileLayout read_file_layout(JsonValue layout) {
                   .usual_cells = plan_number(layout, "usual_cells", CsvParser::kFieldsMax),
                   .names = plan_strings(layout["names"]),
                   .header = plan_strings(layout["header"])},
-          .array_field = std::string(layout["array_field"].text())};
+          .array_field = std::string(layout["array_field"].text()),
+          .is_sheet = layout["sheet"].as_bool() == true};
 }
 
 std::string json_quoted(std::string_view text) {
@@ -123,6 +126,7 @@ std::string FileLayout::to_json() const {
   json.key("top_lines").number(csv.top_lines).key("cells_min").number(csv.cells_min).key("usual_cells").number(csv.usual_cells);
   json.key("names").raw(json_list(csv.names)).key("header").raw(json_list(csv.header));
   if (!array_field.empty()) json.key("array_field").raw(json_quoted(array_field));
+  if (is_sheet) json.key("sheet").boolean(true);
   json.end_object();
   return out;
 }

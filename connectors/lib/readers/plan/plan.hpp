@@ -45,6 +45,9 @@ struct PlanColumn {
   bool rejects_padded = false;  // 007
   bool rejects_codes = false;   // +49 or 12E3
   bool is_undescribed = false;  // its cells are converted as `type` where they fit, and the sink infers its type
+  // For the cells of sheets; see sheet_values.hpp.
+  bool keeps_excel_digits = false;
+  bool has_durations = false;
 };
 
 struct FileLayout {
@@ -53,6 +56,7 @@ struct FileLayout {
   bool has_bad_rows = false;
   CsvLayout csv = {};
   std::string array_field = {};
+  bool is_sheet = false;
 
   [[nodiscard]] std::string to_json() const;
 };

@@ -18,6 +18,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/csv_types.hpp"
+#include "connectors/lib/readers/plan/sheet_values.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -182,6 +183,7 @@ blocks::Cell PlannedValues::convert(const PlanColumn& column, std::string_view t
   using enum TypeKind;
   const TypeKind kind = column.type.kind;
   if (text.empty() && column.form == ValueForm::kJsonText) return {};
+  if (const auto cell = layout_.is_sheet ? convert_sheet_cell(column, text, scratch) : std::nullopt) return *cell;
   const bool is_nested = kind == kJson || kind == kList || kind == kMap || kind == kStruct;
   return is_nested && !text.empty() ? convert_nested(column, text, scratch) : convert_scalar(column, text, scratch);
 }

@@ -24,15 +24,6 @@ std::string comparable_name(const std::string& name) {
   return letters;
 }
 
-std::vector<std::string> column_names(std::vector<std::string> cells) {
-  for (std::size_t i = 0; i < cells.size(); ++i) {
-    cells[i] = std::string(trim_cell(cells[i]));
-    if (cells[i].empty()) cells[i] = fmt::format("column_{}", i + 1);
-  }
-  rename_duplicates(cells);
-  return cells;
-}
-
 // The integers of a row, if it has no other values and they rise or fall throughout.
 std::vector<std::int64_t> series_of(const SampleRow& row) {
   std::vector<std::int64_t> series;
@@ -116,6 +107,15 @@ class HeaderSearch {
       chosen_.is_header_assumed = true;
       chosen_.notes.push_back(fmt::format("Line {} is taken as the header.", row.line));
     }
+  }
+
+  [[nodiscard]] std::vector<std::string> column_names(std::vector<std::string> cells) const {
+    for (std::size_t i = 0; i < cells.size(); ++i) {
+      cells[i] = std::string(trim_cell(cells[i]));
+      if (cells[i].empty()) cells[i] = i < question_.unnamed.size() ? question_.unnamed[i] : fmt::format("column_{}", i + 1);
+    }
+    rename_duplicates(cells);
+    return cells;
   }
 
   static bool is_comment(const SampleRow& row) { return row.text.starts_with('#'); }

@@ -14,9 +14,10 @@ struct LayoutQuestion {
   bool is_whole;  // no line follows
   const CsvOptions& options;
   std::string_view extension;
-  const std::vector<std::string>& expected;  // the columns of an earlier file, or of the destination
-  std::optional<QuoteStyle> style;           // set if a row has refuted the first choice
-  bool is_declared_csv = false;              // by its name or the setting `format`
+  const std::vector<std::string>& expected;   // the columns of an earlier file, or of the destination
+  std::optional<QuoteStyle> style;            // set if a row has refuted the first choice
+  bool is_declared_csv = false;               // by its name or the setting `format`
+  std::span<const std::string> unnamed = {};  // the names for a sheet's columns that have none
 };
 
 struct ChosenLayout {

@@ -154,14 +154,14 @@ class FilePass final : private Consumer {
 
   void begin_sheet() {
     InputLines& lines = lines_.emplace(bytes_.emplace(input_), options_, /*guesses_encoding=*/false, /*skips_long_lines=*/false);
-    const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
-    const CsvLayout dialect{
-        .delimiter = '\t', .style = QuoteStyle::kEscapes, .keeps_crlf = false, .top_lines = std::max(options_.csv.header_line, 1U) - 1};
-    const LayoutQuestion question{head, lines.has_ended(), options_.csv, "", rules_.expected, dialect.style, /*is_declared_csv=*/true};
-    ChosenLayout chosen = choose_header(question, CsvSample(head, lines.has_ended(), dialect, options_.csv));
-    chosen.layout.is_padded = false;
+    const ChosenLayout chosen = choose_sheet_layout(*input_.sheet, lines, options_.csv, rules_.expected);
+    file_.layout.is_sheet = true;
     file_.notes = input_.sheet->notes;
     begin_rows(chosen);
+    sheet_.emplace(*input_.sheet, chosen.layout.names);
+    const std::string odd_rows = note_on_odd_rows(*input_.sheet, chosen);
+    if (!odd_rows.empty()) file_.notes.push_back(odd_rows);
+    doubts_last_rows_ = odd_rows.empty() && !input_.sheet->has_chosen_end;
     for (std::size_t i = 0; i < std::min(csv_->surveys.size(), input_.sheet->columns.size()); ++i) {
       const SheetFacts::Column& stored = input_.sheet->columns[i];
       csv_->surveys[i].add_sheet(stored.has_fraction);
@@ -317,7 +317,7 @@ class FilePass final : private Consumer {
   void end_rows() {
     CsvPass& pass = *csv_;
     if (pass.null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", pass.null_rows));
-    if (pass.total_line > 0)
+    if (pass.total_line > 0 && doubts_last_rows_)
       file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", pass.total_line));
     file_.end_offset = lines_->end_offset();
     if (pass.splitter.is_open()) file_.open_line = place_.line;
@@ -327,6 +327,7 @@ class FilePass final : private Consumer {
     for (std::size_t i = 0; i < layout.names.size(); ++i) {
       const std::size_t index = columns_.index_of(layout.names[i], options_.csv.columns.empty());
       columns_.surveys[index] = std::move(pass.surveys[i]);
+      if (sheet_) columns_.of_sheets[index].add(sheet_->column(i));
       layout.names[i] = columns_.names[index];
     }
   }
@@ -373,11 +374,15 @@ class FilePass final : private Consumer {
 
   void add_batches(const LineBatch& first, const LineBatch& second, CsvPass& pass) {
     if (second.lines().empty()) return add_lines(first, pass);
+    if (sheet_ && sheet_->needs_every_row()) {
+      add_lines(first, pass);
+      return add_lines(second, pass);
+    }
     auto counted = std::async(count_ordinary_rows, std::cref(second), std::cref(pass.chosen.layout), std::cref(options_.csv), pass.surveys,
                               pass.width, options_.lines.max_line_bytes);
     add_lines(first, pass);
     const std::optional<std::uint64_t> rows = counted.get();
-    if (!rows || pass.splitter.is_open() || is_after_empty_row_) return add_lines(second, pass);
+    if (!rows || pass.splitter.is_open() || is_after_empty_row_ || (sheet_ && sheet_->needs_every_row())) return add_lines(second, pass);
     file_.rows += *rows;
     pass.total_line = 0;
   }
@@ -406,7 +411,7 @@ class FilePass final : private Consumer {
   // count_ordinary_rows must refuse each row for which this does more than count.
   void add_row(CsvPass& pass) {
     ++file_.rows;
-    const std::span<const CsvCell> cells = pass.splitter.cells();
+    const std::span<const CsvCell> cells = sheet_ ? sheet_->add_row(pass.splitter.cells(), place_) : pass.splitter.cells();
     const std::span<ColumnSurvey> surveys = pass.surveys;
     if (is_after_empty_row_) ++pass.null_rows;
     if (!is_after_empty_row_) pass.total_line = is_total_label(cells.front().text) ? place_.line : 0;
@@ -420,7 +425,7 @@ class FilePass final : private Consumer {
   void look_for_second_table(std::span<const CsvCell> cells) {
     const bool is_empty = cells.empty() || (cells.front().text.empty() && !has_filled(cells));
     if (!std::exchange(is_after_empty_row_, is_empty) || is_empty || file_.layout.csv.cells_min < 2 || has_filled(cells.subspan(1))) return;
-    if (shape_of_cell(cells.front().text) != CellShape::kWord || std::exchange(has_second_table_, true)) return;
+    if (!doubts_last_rows_ || shape_of_cell(cells.front().text) != CellShape::kWord || std::exchange(has_second_table_, true)) return;
     file_.notes.push_back(fmt::format("Line {} may start a footnote or another table, which is loaded as rows of this one.", place_.line));
   }
 
@@ -454,11 +459,13 @@ class FilePass final : private Consumer {
   std::optional<InputBytes> bytes_;
   std::optional<InputLines> lines_;
   std::optional<CsvPass> csv_;
+  std::optional<SheetPass> sheet_;
   Options record_options_;
   std::optional<Reader> records_;  // of JSON values or Avro
   bool has_json_lines_ = false;
   bool is_after_empty_row_ = false;
   bool has_second_table_ = false;
+  bool doubts_last_rows_ = true;  // false if a sheet's range or its own note covers them
 };
 
 std::size_t SurveyedColumns::index_of(std::string_view name, bool ignores_case) {

@@ -10,6 +10,7 @@
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/survey/column_survey.hpp"
 #include "connectors/lib/readers/survey/record_list.hpp"
+#include "connectors/lib/readers/survey/sheet_survey.hpp"
 #include "connectors/lib/readers/survey/survey_input.hpp"
 
 namespace sluice::readers {
@@ -23,7 +24,8 @@ struct SurveyedColumns {
   std::vector<ColumnSurvey> surveys;
   std::map<std::string, std::size_t, std::less<>> exact;
   std::map<std::string, std::size_t> folded;
-  std::size_t width_min = SIZE_MAX;  // the fewest columns that a row has
+  std::map<std::size_t, SheetColumn> of_sheets;  // by index
+  std::size_t width_min = SIZE_MAX;              // the fewest columns that a row has
 };
 
 struct SurveyRules {

@@ -89,6 +89,13 @@ std::uint64_t count_plain_records(const SurveyInput& input, const Options& optio
   return counter.count;
 }
 
+// The sheets of several workbooks often have one name.
+std::string name_in_notes(const SurveyInput& input) {
+  const std::size_t slash = input.shown.rfind('/');
+  if (!input.sheet || slash == std::string::npos) return without_directory(input.shown);
+  return without_directory(input.shown.substr(0, slash)) + input.shown.substr(slash);
+}
+
 class TableSurvey {
  public:
   TableSurvey(SurveyRules rules, bool needs_columns) : rules_(std::move(rules)), needs_columns_(needs_columns) {}
@@ -103,6 +110,7 @@ class TableSurvey {
     if (!file.is_tabular) file.rows = count_plain_records(input, options);
     if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = without_directory(input.shown);
     ++files_;
+    has_only_sheets_ = has_only_sheets_ && input.sheet;
     rows_ += file.rows;
     bad_rows_ += file.bad_rows;
     if (table_.empty()) table_ = file.table;
@@ -111,7 +119,7 @@ class TableSurvey {
     conventions_.has_only_commas = conventions_.has_only_commas && file.layout.csv.delimiter == ',';
     for (std::string& text : file.notes) {
       const auto [note, is_new] = note_indexes_.emplace(text, notes_.size());
-      if (is_new) notes_.push_back({std::move(text), without_directory(input.shown), 0});
+      if (is_new) notes_.push_back({std::move(text), name_in_notes(input), 0});
       ++notes_[note->second].files;
     }
     const auto [entry, is_new] = layout_indexes_.emplace(file.layout.to_json(), layouts_.size());
@@ -140,9 +148,13 @@ class TableSurvey {
     std::vector<std::string> columns;
     std::vector<bool> is_typed;
     for (std::size_t i = 0; i < columns_.names.size(); ++i) {
-      const ColumnSurvey::Verdict verdict = columns_.surveys[i].conclude(conventions_, rules_.options.csv);
+      ColumnSurvey::Verdict verdict = columns_.surveys[i].conclude(conventions_, rules_.options.csv);
       is_typed.push_back(verdict.type.kind != TypeKind::kString);
-      columns.push_back(column_json(columns_.names[i], columns_.surveys[i], verdict));
+      const auto of_sheets = columns_.of_sheets.find(i);
+      const SheetColumn sheet = of_sheets != columns_.of_sheets.end() ? of_sheets->second : SheetColumn{.has_name = true};
+      verdict.spelling.is_plain = verdict.spelling.is_plain && !sheet.has_long_number;
+      if (sheet.has_duration && verdict.type.kind == TypeKind::kString && verdict.forced_by.empty()) verdict.forced_by = sheet.other_cell;
+      columns.push_back(column_json(columns_.names[i], columns_.surveys[i], verdict, sheet));
     }
     std::vector<std::string> notes(notes_.size());
     std::ranges::transform(notes_, notes.begin(), [&](const Note& note) {
@@ -192,7 +204,8 @@ class TableSurvey {
     json.end_array();
   }
 
-  static std::string column_json(const std::string& name, const ColumnSurvey& survey, const ColumnSurvey::Verdict& verdict) {
+  [[nodiscard]] std::string column_json(const std::string& name, const ColumnSurvey& survey, const ColumnSurvey::Verdict& verdict,
+                                        const SheetColumn& sheet) const {
     std::string out;
     JsonWriter json(out);
     json.begin_object().key("source").raw(json_quoted(name)).key("name").raw(json_quoted(name));
@@ -207,6 +220,10 @@ class TableSurvey {
     if (verdict.is_missing) json.key("is_missing").boolean(true);
     if (verdict.is_null) json.key("is_null").boolean(true);
     if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json.key("has_nanoseconds").boolean(true);
+    if (sheet.has_long_number) json.key("has_long_numbers").boolean(true);
+    if (sheet.has_duration && sheet.other_cell.empty() && has_only_sheets_ && rules_.options.csv.infer_types)
+      json.key("is_duration").boolean(true);
+    if (!sheet.has_name && survey.findings().forms == 0) json.key("is_blank").boolean(true);
     json.end_object();
     return out;
   }
@@ -223,6 +240,7 @@ class TableSurvey {
   std::string table_;
   std::string not_tabular_;  // the first such input
   std::size_t files_ = 0;
+  bool has_only_sheets_ = true;
   std::uint64_t rows_ = 0;
   std::uint64_t bad_rows_ = 0;
 };

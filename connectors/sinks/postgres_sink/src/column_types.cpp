@@ -102,6 +102,7 @@ void set_limits(sql::Column& column) {
 }
 
 oid::Modified column_type_for(const Type& type, bool has_database_text, bool is_native) {
+  if (type.kind == TypeKind::kOther && type.notation.kind == Notation::Kind::kInterval) return {.type = oid::kInterval};
   oid::Modified chosen = oid::of(is_native && !has_database_text ? sql::with_microseconds(type) : type);
   // Such as `timestamp` for `timestamp(6)`.
   if (type_of_postgres(chosen.type, -1) == type_of_postgres(chosen.type, chosen.modifier)) chosen.modifier = -1;

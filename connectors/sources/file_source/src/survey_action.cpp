@@ -5,7 +5,9 @@
 #include <chrono>
 #include <utility>
 
+#include "connectors/lib/containers/sheet_choices.hpp"
 #include "connectors/lib/containers/unpack.hpp"
+#include "connectors/lib/readers/plan/plan.hpp"
 #include "connectors/lib/readers/selection/file_selection.hpp"
 #include "file_source.hpp"
 
@@ -58,9 +60,15 @@ FileId add_version(readers::SurveyInput& input, const TailOptions& options) {
 }
 
 // The matching files. With `directory`, each archive and workbook is replaced by its content, which is unpacked there.
-std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std::string_view arguments, const std::stop_token& stop) {
+// `usage_problem` gets an error in the argument `sheets`.
+std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std::string_view arguments, std::string& usage_problem,
+                                              const std::stop_token& stop) {
   JsonDocument document;
-  const std::string directory(document.parse(arguments)["unpack_directory"].text());
+  const JsonValue given = document.parse(arguments);
+  const std::string directory(given["unpack_directory"].text());
+  std::vector<std::string> sheets;
+  for (const JsonValue sheet : given["sheets"]) sheets.emplace_back(sheet.text());
+  containers::SheetChoices choices(sheets);
   const PathPatterns patterns(options.paths, options.exclude, options.tail.scan);
   const Listing listing = patterns.list();
   Conditions conditions;
@@ -72,7 +80,7 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
   std::vector<readers::SurveyInput> inputs;
   for (const auto& [id, file] : listing.files) {
     try {
-      if (!directory.empty() && containers::unpack(file.path, directory, inputs, stop)) continue;
+      if (!directory.empty() && containers::unpack(file.path, directory, inputs, stop, &choices)) continue;
     } catch (const containers::ContainerError& error) {
       throw FatalError("file.unreadable", fmt::format("cannot read {}: {}", file.path, error.what()), {.hint = error.hint()});
     }
@@ -84,6 +92,9 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
                       .is_unpacked = entry != nullptr && !entry->name.empty()});
   }
   std::erase_if(inputs, [&](const readers::SurveyInput& input) { return input.is_unpacked && patterns.is_excluded(input.shown); });
+  // A folder of daily files may be empty today.
+  usage_problem = choices.problem(/*needs_workbook=*/given["skips_unfinished"].as_bool() != true,
+                                  [&](const std::string& workbook) { return patterns.is_excluded(workbook); });
   if (readers::wants_rotated_files(arguments)) add_unmatched_files(patterns, listing, inputs);
   return inputs;
 }
@@ -91,7 +102,9 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
 }  // namespace
 
 std::string survey_files(const FileSetOptions& options, std::string_view arguments, const std::stop_token& stop) {
-  std::vector<readers::SurveyInput> inputs = list_inputs(options, arguments, stop);
+  std::string usage_problem;
+  std::vector<readers::SurveyInput> inputs = list_inputs(options, arguments, usage_problem, stop);
+  if (!usage_problem.empty()) return fmt::format(R"({{"usage_problem":{}}})", readers::json_quoted(usage_problem));
   for (const readers::SurveyInput& input : inputs) {
     if (input.is_matched) options.tail.partition_types->observe(input.shown);
   }

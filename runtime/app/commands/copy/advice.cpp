@@ -30,6 +30,7 @@ std::string copy_command_line(const CopyOptions& options) {
     if (!value.empty()) append_copy_argument(value, line.append(" --").append(option));
   };
   for (const std::string& table : options.tables) add("table", table);
+  for (const std::string& sheet : options.sheets) add("sheet", sheet);
   add("format", options.format);
   add("compression", options.compression);
   for (const auto& [flag, is_set] : {std::pair{" --replace", options.replace},

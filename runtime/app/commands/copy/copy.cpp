@@ -13,6 +13,7 @@
 #include "runtime/app/commands/copy/load_loop.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/saved_job.hpp"
+#include "runtime/app/commands/copy/sheet_tables.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/table_loads.hpp"
 
@@ -67,6 +68,7 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   Result<CopyJob> job = make_copy_job(own, environment);
   Result<void> usable = job ? check_move_options(*job) : Result<void>(fail(job.error()));
   if (usable) usable = check_load_options(*job);
+  if (usable) usable = check_sheet_options(*job);
   if (!usable) {
     console.report(usable.error());
     return ExitCode::kUsage;

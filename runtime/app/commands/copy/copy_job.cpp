@@ -313,7 +313,8 @@ std::string CopyJob::key() const {
                                       fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
                                       fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
   const std::string encoding = file_format.empty() ? options.compression + (options.spreadsheet ? "'" : "") : "";
-  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + encoding + options.query +
+  const std::string sheets = options.sheets.empty() ? "" : fmt::format("{::?}", options.sheets);
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + encoding + options.query + sheets +
                                                  (options.dry_run        ? "dry run"
                                                   : options.save.empty() ? ""
                                                                          : "save"))));

@@ -55,7 +55,7 @@ std::vector<SurveyedColumn> take_originals(std::vector<SurveyedColumn>& columns,
     column.raw["original"] = original;
     taken.insert(original);
   }
-  const auto is_taken = [&](const SurveyedColumn& column) { return taken.contains(column.source); };
+  const auto is_taken = [&](const SurveyedColumn& column) { return column.is_blank || taken.contains(column.source); };
   std::vector<SurveyedColumn> originals;
   std::ranges::copy_if(columns, std::back_inserter(originals), is_taken);
   std::erase_if(columns, is_taken);

@@ -8,7 +8,8 @@
 
 namespace sluice::app {
 
-// Removes each column `_sluice_original_NAME` from the survey if its values belong into the table's column NAME. Returns those columns.
+// Removes each column `_sluice_original_NAME` from the survey if its values belong into the table's column NAME, and each blank column of
+// a sheet. Returns those columns.
 [[nodiscard]] std::vector<SurveyedColumn> take_originals(std::vector<SurveyedColumn>& columns, const TableFacts& table);
 // The member `form` of the source's column, or null. docs/internals/exports.md describes it.
 [[nodiscard]] const char* form_of_input(const std::string& input, const ColumnFacts& existing, CopyAddress::Kind destination);

@@ -16,6 +16,7 @@
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
+#include "runtime/app/commands/copy/sheet_tables.hpp"
 #include "runtime/app/commands/copy/staged_file.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/app/commands/table.hpp"
@@ -37,6 +38,10 @@ bool is_pattern_or_list(const CopyJob& job) {
          (job.source.path.find_first_of(kCopyWildcards) != std::string::npos && !fs::exists(job.source.path, ignored));
 }
 
+bool merges_input(const CopyJob& job) {
+  return job.options.one_table || job.source.shown.ends_with("/**") || !setting_against_plan(job).empty();
+}
+
 // An earlier release has begun to load all files into one table.
 Result<bool> has_undivided_attempt(const CopyJob& job, const WorkDirectory& work, const std::string& digest) {
   std::error_code ignored;
@@ -51,13 +56,13 @@ Result<InputListing> ask_for_input_tables(const Console& console, CopyJob job, c
   if (!job.file_format.empty()) std::ignore = make_staged_file(state)->adopt();
   SLUICE_CHECK(state.configure());
   SLUICE_CHECK(endpoints.check_source());
-  const bool merges = job.options.one_table || job.source.shown.ends_with("/**") || !setting_against_plan(job).empty();
   // The source knows a file by its resolved path.
   std::error_code ignored;
   const fs::path directory = fs::weakly_canonical(work.path(), ignored) / "unpacked";
   SLUICE_TRY(const json::value response, endpoints.act(endpoints.source(), "source", "survey",
                                                        {{"lists_tables", true},
-                                                        {"merges", merges},
+                                                        {"merges", merges_input(job)},
+                                                        {"sheets", as_json(job.options.sheets)},
                                                         {"skips_unfinished", selects_files(job.options)},
                                                         {"unpack_directory", directory.string()}}));
   InputListing listing = parsed_as<InputListing>(response);
@@ -155,7 +160,11 @@ class InputChoice {
  public:
   InputChoice(const Console& console, CopyJob& job, const WorkDirectory& work, InputListing listing)
       : console_(console), job_(job), work_(work), all_(std::move(listing.tables)), report_{.skipped = std::move(listing.skipped)} {
+    const std::vector<InputTable> named = take_named_tables(all_);
     name_input_tables(job_, all_);
+    all_.insert(all_.begin(), named.begin(), named.end());
+    has_named_tables_ = !named.empty();
+    is_named_by_sheets_ = has_named_tables_ || (!merges_input(job_) && std::ranges::any_of(all_, has_chosen_sheet));
     for (InputTable& table : all_) {
       table.source_path = job_.source.path;
       if (!table.is_hidden) visible_.push_back(table);
@@ -163,7 +172,7 @@ class InputChoice {
   }
 
   Result<InputTables> choose() && {
-    std::vector<InputTable> chosen = all_.size() > 1 ? selected_input_tables(job_, all_) : std::vector<InputTable>();
+    SLUICE_TRY(std::vector<InputTable> chosen, selected());
     const bool is_selected = !chosen.empty();
     if (!is_selected) {
       SLUICE_TRY(chosen, unselected());
@@ -176,7 +185,8 @@ class InputChoice {
     }
     if (chosen.empty() && !report_.skipped.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
-    SLUICE_TRY(const bool keeps_name, keeps_earlier_table(console_, job_, work_, chosen));
+    SLUICE_TRY(const bool keeps_name, is_named_by_sheets_ ? Result<bool>(false) : keeps_earlier_table(console_, job_, work_, chosen));
+    if (selects_files(job_.options)) add_cells_below(chosen, report_.skipped);
     // After a partial failure, the user may have removed all tables but one, which has been loaded under its own name.
     std::error_code ignored;
     const bool continues = !chosen.empty() && !job_.options.fresh && fs::exists(work_.path() / "tables", ignored);
@@ -192,6 +202,33 @@ class InputChoice {
     text.pop_back();
     std::ranges::replace(text, '\n', separator);
     return text;
+  }
+
+  // The tables that --table or --sheet selects by name. Empty if --table is rather the name for the input's table.
+  [[nodiscard]] Result<std::vector<InputTable>> selected() const {
+    const std::vector<std::string>& given = job_.options.tables;
+    if (has_named_tables_) SLUICE_CHECK(check_named_tables());
+    if (given.empty()) return is_named_by_sheets_ ? visible_ : std::vector<InputTable>();
+    if (all_.size() <= 1 && !has_named_tables_) return std::vector<InputTable>();
+    std::vector<InputTable> chosen = selected_input_tables(job_, all_);
+    if (!chosen.empty() || !has_named_tables_) return chosen;
+    return fail(Error(Errc::kInvalidArgument, fmt::format("--table {} is not among the tables that --sheet gives ({})",
+                                                          fmt::join(given, " --table "), listed_names(names_of_tables(all_))))
+                    .with("hint", "Leave out --table."));
+  }
+
+  [[nodiscard]] Result<void> check_named_tables() const {
+    if (job_.options.one_table && all_.size() > 1)
+      return fail(Errc::kInvalidArgument, "--one-table contradicts the tables of --sheet; name the same table in each, or none");
+    std::set<std::string> names;
+    for (const InputTable& table : visible_) {
+      SLUICE_CHECK(make_copy_job(options_for_table(job_.options, table), config::process_environment()));
+      if (names.insert(name_in_lower_case(table.name)).second) continue;
+      return fail(Errc::kInvalidArgument, fmt::format("two tables would be named {}; give one another name, or spell the name alike in "
+                                                      "each --sheet to merge them",
+                                                      table.name));
+    }
+    return {};
   }
 
   // A user who picks the files and names their table or output file has decided, but a typing error must not merge a directory.
@@ -215,7 +252,8 @@ class InputChoice {
     if (tables.size() > 1) SLUICE_CHECK(check_destinations_differ(job_, tables));
     divide_column_options(job_.options, tables);
     Table text({"TABLE", "FILES"});
-    for (const InputTable& table : tables) {
+    for (InputTable& table : tables) {
+      set_table_of_sheets(table, table.name);
       report_.tables[table.name] = as_json(shown_files_of(table));
       text.add({printable(table.name), printable(listed_names(shown_files_of(table)))});
     }
@@ -232,6 +270,7 @@ class InputChoice {
     } else {
       table.is_named_by_file = false;
     }
+    if (!job_.options.one_table) set_table_of_sheets(table, job_.schema.empty() ? job_.table : job_.schema + '.' + job_.table);
     if (is_selected || !report_.skipped.empty() || has_unpacked_files(table)) {
       SLUICE_CHECK(files::write_atomically(work_.path() / kInputListFile, json::serialize(as_json(table)), 0600));
       read_only_table(job_, table, work_.path() / kInputListFile);
@@ -254,6 +293,8 @@ class InputChoice {
   std::vector<InputTable> all_;
   std::vector<InputTable> visible_;
   InputReport report_;
+  bool has_named_tables_ = false;    // by --sheet
+  bool is_named_by_sheets_ = false;  // the names do not depend on the input's other members
 };
 
 }  // namespace
@@ -267,7 +308,11 @@ bool may_hold_several_tables(const CopyJob& job) {
 }
 
 Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {
-  if (!may_hold_several_tables(job)) return InputListing();
+  if (!may_hold_several_tables(job)) {
+    if (job.options.sheets.empty()) return InputListing();
+    SLUICE_CHECK(digest_of_input(job));
+    return InputListing{.usage_problem = fmt::format("--sheet needs an Excel workbook, and {} is not one", job.source.shown)};
+  }
   // This also refuses the files that the source would pass over.
   SLUICE_TRY(const std::string digest, job.paths.empty() ? Result<std::string>("") : digest_of_input(job));
   SLUICE_TRY(const bool resumes, has_undivided_attempt(job, work, digest));
@@ -275,6 +320,7 @@ Result<InputListing> list_input_tables(const Console& console, const CopyJob& jo
 }
 
 Result<InputTables> choose_input_tables(const Console& console, CopyJob& job, const WorkDirectory& work, InputListing listing) {
+  if (!listing.usage_problem.empty()) return fail(Errc::kInvalidArgument, listing.usage_problem);
   return InputChoice(console, job, work, std::move(listing)).choose();
 }
 

@@ -18,6 +18,7 @@
 #include "runtime/app/commands/copy/exact_values.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/app/commands/copy/sheet_columns.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/text.hpp"
@@ -139,6 +140,7 @@ class LoadPlanner {
                                        {"is_new", column.existing == nullptr},
                                        {"retype", column.is_retyped},
                                        {"is_inferred", inferred_part(column.type) == inferred_part(column.surveyed->type)}});
+      if (is_interval(*column.surveyed, column.type)) loaded.back().as_object()["is_interval"] = true;
     }
     for (const SurveyedColumn& original : unloaded) read.emplace_back(original.raw);
     loaded.insert(loaded.end(), originals.begin(), originals.end());
@@ -168,7 +170,9 @@ class LoadPlanner {
     [[nodiscard]] bool is_loaded() const { return !is_generated() && !is_left_out; }
     [[nodiscard]] bool keeps_type() const { return existing != nullptr && !is_retyped; }
     [[nodiscard]] json::value loaded_name() const { return is_loaded() ? json::value(name) : json::value(); }
-    [[nodiscard]] std::string shown_type() const { return keeps_type() && !existing->native.empty() ? existing->native : type; }
+    [[nodiscard]] std::string shown_type() const {
+      return keeps_type() && !existing->native.empty() ? existing->native : is_interval(*surveyed, type) ? "interval" : type;
+    }
     // A document travels as text, because a record cannot tell JSON's null from SQL's.
     [[nodiscard]] std::string sent_type() const { return is_loaded() && keeps_type() && existing->type == "json" ? "other" : type; }
   };
@@ -182,6 +186,7 @@ class LoadPlanner {
     if (is_array && column.type == "list<json>") out["form"] = "json_text";
     const char* const form = column.keeps_type() ? form_of_input(column.surveyed->type, *column.existing, destination_) : nullptr;
     if (form != nullptr) out["form"] = form;
+    add_sheet_forms(*column.surveyed, column.keeps_type() ? column.existing : nullptr, destination_, out);
     return out;
   }
 
@@ -194,6 +199,7 @@ class LoadPlanner {
     SLUICE_TRY(const auto matches, match_column_names(names, unfilled));
     for (std::size_t i = 0; i < sources.size(); ++i) {
       const std::optional<std::size_t> match = matches[i];
+      choose_duration_type(survey_.columns[i], match ? &table_.columns[*match] : nullptr, destination_);
       columns_.push_back({.surveyed = &survey_.columns[i],
                           .existing = match ? &table_.columns[*match] : nullptr,
                           .source = sources[i],

@@ -42,14 +42,17 @@ struct SurveyedColumn {
   bool typed_by_option = false;
   bool has_text = false;
   bool has_nanoseconds = false;
+  bool has_long_numbers = false;  // a sheet has numbers with more digits than Excel shows
+  bool is_duration = false;
+  bool is_blank = false;  // a sheet's column with neither a name nor a value
   bool is_missing = false;
   bool is_null = false;
   bool is_file = false;       // the column of --file-column
   boost::json::object raw{};  // becomes the column of the source's plan
 };
 BOOST_DESCRIBE_STRUCT(SurveyedColumn, (),
-                      (source, type, guess, forced_by, padded, code, tie, typed_by_option, has_text, has_nanoseconds, is_missing, is_null,
-                       is_file))
+                      (source, type, guess, forced_by, padded, code, tie, typed_by_option, has_text, has_nanoseconds, has_long_numbers,
+                       is_duration, is_blank, is_missing, is_null, is_file))
 
 struct SelectedFiles {
   std::uint64_t loaded = 0;
@@ -107,8 +110,9 @@ BOOST_DESCRIBE_STRUCT(SkippedFile, (), (shown, reason))
 struct InputListing {
   std::vector<InputTable> tables{};
   std::vector<SkippedFile> skipped{};
+  std::string usage_problem{};
   std::optional<SurveyProblem> problem{};
 };
-BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, skipped, problem))
+BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, skipped, usage_problem, problem))
 
 }  // namespace sluice::app

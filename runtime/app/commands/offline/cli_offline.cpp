@@ -58,6 +58,8 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
       option("--type", copy.types, "The type of a new column, such as zip=text, or a rule for --with-schema; may be repeated");
   CLI::Option* key = option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated");
   CLI::Option* snake_case = flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores");
+  CLI::Option* sheet =
+      option("--sheet", copy.sheets, "A sheet to load, with an optional range and table, such as 'Orders!A3:F20=orders'; may be repeated");
   flag("--one-table", copy.one_table, "Load all files and sheets into one table, even if their columns differ");
   CLI::Option* file_column = option("--file-column", copy.file_column, "Store the name of each row's file in this column");
   CLI::Option* bad_rows = option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others");
@@ -83,7 +85,7 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
   option("--plugin-path", copy.plugin_path, "Search this directory for plugins first; may be repeated");
   option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
       ->excludes(dry_run, fresh, replace, append, upsert, new_files, type, key, snake_case, file_column, bad_rows, query, spreadsheet,
-                 schema, finish, jobs);
+                 schema, finish, jobs, sheet);
 }
 
 void add_init_command(CLI::App& app, CommandLine& line) {
