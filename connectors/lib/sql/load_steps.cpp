@@ -3,16 +3,22 @@
 
 #include <algorithm>
 #include <array>
+#include <deque>
+#include <fstream>
+#include <sstream>
 
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/json_writer.hpp>
+#include <sluice/utf8.hpp>
 
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
+
+constexpr const char* kLoadRefusedCode = "load.refused";
 
 void write_loaded_column(const LoadedTable::Column& column, JsonWriter& json) {
   json.begin_object().key("name").string(column.name).key("type").string(format_type(column.type)).key("native").string(column.native);
@@ -45,10 +51,94 @@ std::string folded_table_name(std::string_view name, bool folds_separators) {
   return folded;
 }
 
+std::string_view load_state_name(LoadState state) {
+  constexpr auto kStates = std::to_array<std::string_view>({"none", "staged", "published", "unknown"});
+  return kStates.at(static_cast<std::size_t>(state));
+}
+
+std::optional<std::uint64_t> staged_rows_in(JsonValue request) {
+  if (!request["rows"].exists()) return std::nullopt;
+  return compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows");
+}
+
+// A server may cut a value in its message in the middle of a character.
+std::string refusal_as_utf8(std::string_view text) {
+  std::string valid;
+  while (!text.empty()) {
+    const std::size_t bytes = utf8_character_bytes(text);
+    valid += bytes == 0 ? "?" : text.substr(0, bytes);
+    text.remove_prefix(std::max<std::size_t>(bytes, 1));
+  }
+  return valid;
+}
+
+// The steps for the loads that the command has listed in a file, because their plans may exceed the size of an action's arguments.
+class ListedLoads {
+ public:
+  ListedLoads(LoadSteps& own, const LoadSettings& load) : own_(own) {
+    const std::string path = load.ledger.directory + "/loads.json";
+    std::ostringstream text;
+    if (!load.is_set || !(text << std::ifstream(path).rdbuf())) compare::reject_request("cannot read " + path);
+    for (const JsonValue entry : document_.parse(text.str())) {
+      SiblingLoad& settings = settings_.emplace_back(SiblingLoad{.connector = std::string(entry["run"].text()),
+                                                                 .table = std::string(entry["table"].text()),
+                                                                 .load = LoadSettings::parse(entry["setting"].text())});
+      if (entry["schema"].exists()) settings.schema = entry["schema"].text();
+      entries_.push_back(entry);
+      loads_.push_back(own.sibling(settings));
+    }
+  }
+
+  void order(JsonWriter& json) {
+    std::vector<TableRelations> tables;
+    tables.reserve(loads_.size());
+    for (std::size_t i = 0; i < loads_.size(); ++i) tables.push_back(loads_[i]->relations(entries_[i]["is_named"].as_bool() == true));
+    const std::vector<std::vector<std::size_t>> parents = parent_positions(tables);
+    json.key("tables").begin_array();
+    for (const std::size_t position : flattened(flattened(table_families(parents)))) {
+      json.begin_object().key("position").number(position).key("parents").begin_array();
+      for (const std::size_t parent : parents[position]) json.number(parent);
+      json.end_array().end_object();
+    }
+    json.end_array();
+  }
+
+  void status(JsonWriter& json) {
+    json.key("states").begin_array();
+    for (const auto& load : loads_) json.string(load_state_name(load->status("")));
+    json.end_array();
+  }
+
+  void publish(JsonWriter& json) {
+    LoadGroup group;
+    for (std::size_t i = 0; i < loads_.size(); ++i) group.add(*loads_[i], staged_rows_in(entries_[i]));
+    try {
+      own_.publish(group);
+    } catch (const FatalError& error) {
+      if (error.outcome().code != kLoadRefusedCode) throw;
+      json.key("refusal").begin_object().key("text").string(refusal_as_utf8(error.what())).key("hint").string(error.outcome().hint);
+      for (std::size_t i = 0; i < loads_.size(); ++i) {
+        if (loads_[i].get() == group.culprit()) json.key("position").number(i);
+      }
+      json.key("is_too_large").boolean(group.is_too_large()).end_object();
+    }
+  }
+
+  void forget() {
+    for (const auto& load : loads_) load->forget();
+  }
+
+ private:
+  LoadSteps& own_;
+  JsonDocument document_;
+  std::vector<JsonValue> entries_;
+  std::deque<SiblingLoad> settings_;
+  std::vector<std::unique_ptr<LoadSteps>> loads_;
+};
+
 }  // namespace
 
-std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view arguments) {
-  constexpr auto kStates = std::to_array<std::string_view>({"none", "staged", "published", "unknown"});
+std::optional<std::string> act_on_load(LoadSteps& steps, const LoadSettings& load, std::string_view arguments) {
   JsonDocument document;
   const JsonValue request = document.parse(arguments);
   const std::string step = compare::text_argument(request["step"], "step");
@@ -57,13 +147,23 @@ std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view argume
   JsonWriter json(response);
   json.begin_object();
   if (step == "begin") {
-    json.key("direct").boolean(!steps.begin());
+    json.key("direct").boolean(!steps.begin(request["has_siblings"].as_bool().value_or(false)));
   } else if (step == "status") {
-    json.key("state").string(kStates.at(static_cast<std::size_t>(steps.status(request["token"].text()))));
+    json.key("state").string(load_state_name(steps.status(request["token"].text())));
   } else if (step == "publish") {
-    steps.publish(compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows"));
+    LoadGroup group;
+    group.add(steps, staged_rows_in(request));
+    steps.publish(group);
   } else if (step == "forget") {
     steps.forget();
+  } else if (step == "order_all") {
+    ListedLoads(steps, load).order(json);
+  } else if (step == "status_all") {
+    ListedLoads(steps, load).status(json);
+  } else if (step == "publish_all") {
+    ListedLoads(steps, load).publish(json);
+  } else if (step == "forget_all") {
+    ListedLoads(steps, load).forget();
   } else {
     return std::nullopt;
   }
@@ -90,7 +190,7 @@ void refuse_filled_table(std::string_view name) {
 }
 
 void refuse_load(std::string text, std::string hint) {
-  throw FatalError("load.refused", std::move(text), {.hint = std::move(hint)});
+  throw FatalError(kLoadRefusedCode, std::move(text), {.hint = std::move(hint)});
 }
 
 }  // namespace sluice::sql

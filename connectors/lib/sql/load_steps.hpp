@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,7 @@
 #include <sluice/compare/actions.hpp>
 
 #include "connectors/lib/sql/file_ledger.hpp"
+#include "connectors/lib/sql/load_group.hpp"
 #include "connectors/lib/sql/load_settings.hpp"
 
 namespace sluice::sql {
@@ -40,6 +42,14 @@ struct LoadedTable {
 
 enum class LoadState : std::uint8_t { kNone, kStaged, kPublished, kUnknown };
 
+// The load of another table of the same input.
+struct SiblingLoad {
+  std::string connector = {};
+  std::optional<std::string> schema = {};  // nothing for the configured one
+  std::string table = {};
+  LoadSettings load = {};
+};
+
 class LoadSteps {
  public:
   virtual ~LoadSteps() = default;
@@ -47,16 +57,21 @@ class LoadSteps {
   // `is_named` says that the user has given the table's name.
   [[nodiscard]] virtual LoadedTable describe(bool is_named) = 0;
   // Drops abandoned staging tables, and creates this load's. Returns false if the load must be direct instead.
-  [[nodiscard]] virtual bool begin() = 0;
+  // With `has_siblings`, it leaves the check of foreign keys to publish().
+  [[nodiscard]] virtual bool begin(bool has_siblings) = 0;
   // A direct load passes the `token` that `load_commit` has returned.
   [[nodiscard]] virtual LoadState status(std::string_view token) = 0;
-  // Does nothing if the load is already published.
-  virtual void publish(std::uint64_t rows) = 0;
+  // Publishes the group, which has this load or its siblings. It leaves out the loads that are already published.
+  virtual void publish(LoadGroup& group) = 0;
   virtual void forget() = 0;
+  // A missing table has no id.
+  [[nodiscard]] virtual TableRelations relations(bool is_named) = 0;
+  // The result shares this object's connection. `other` outlives it.
+  [[nodiscard]] virtual std::unique_ptr<LoadSteps> sibling(const SiblingLoad& other) = 0;
 };
 
-// Returns nothing for a step that LoadSteps lacks.
-[[nodiscard]] std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view arguments);
+// Returns nothing for a step that LoadSteps lacks. `load` is the setting that `steps` has.
+[[nodiscard]] std::optional<std::string> act_on_load(LoadSteps& steps, const LoadSettings& load, std::string_view arguments);
 
 // The only one of `names` that differs from `wanted` at most in case, else `wanted`. Unless `is_named`, any separator matches any other.
 [[nodiscard]] std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted, bool is_named);

@@ -28,6 +28,12 @@ class ServerLoad : public LoadSteps {
     bool is_key = false;
   };
   using Plan = std::vector<Planned>;
+  // What publish() has read under the target's lock.
+  struct Opened {
+    LoadedTable table = {};
+    LoadedTable staged = {};  // it does not exist for a load without rows
+    Plan plan = {};
+  };
   enum class LedgerAccess : std::uint8_t { kUsable, kMissing, kDenied };
 
   ServerLoad(const LoadSettings& load, std::string target, std::string_view connector, char name_quote)

@@ -61,7 +61,7 @@ std::string prepare_load(const Settings& config, Context& context, std::string_v
   ChangeWriter names(connection, config, context);
   if (config.load.is_set) {
     TableLoad load(connection, config, names, context.connector_key());
-    if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
+    if (auto response = sql::act_on_load(load, config.load, arguments)) return std::move(*response);
   }
   // A waiting TRUNCATE blocks all readers.
   connection.query("SET lock_wait_timeout = 10");

@@ -23,12 +23,6 @@ bool is_denial(const mysql::ServerError& error) {
          error.number() == ER_DBACCESS_DENIED_ERROR;
 }
 
-// A lock timeout, a deadlock, a shutdown or a killed statement.
-bool is_passing_fault(const mysql::ServerError& error) {
-  return error.number() == ER_LOCK_WAIT_TIMEOUT || error.sqlstate().starts_with("40") || error.sqlstate().starts_with("08") ||
-         error.sqlstate().starts_with("70");
-}
-
 Type loaded_type(const Table::Definition& column) {
   const values::Storage storage = column.type.storage();
   if (column.column.chosen) return *column.column.chosen;
@@ -46,10 +40,23 @@ ColumnAttributes attributes_of(const Table& table, const Table::Definition& colu
 TableLoad::TableLoad(Connection& sql, const Settings& settings, ChangeWriter& writer, std::string_view connector)
     : ServerLoad(settings.load, writer.target_name("", settings.table), connector, '`'),
       sql_(sql),
-      database_(settings.database),
+      settings_(settings),
+      writer_(writer),
       definitions_(sql, settings, writer) {
   // A statement that waits for a table's definition blocks its readers.
   sql_.query("SET lock_wait_timeout = 10, wait_timeout = 3600");
+}
+
+TableLoad::TableLoad(const TableLoad& first, const sql::SiblingLoad& other)
+    : ServerLoad(other.load, first.writer_.target_name("", other.table), other.connector, '`'),
+      sql_(first.sql_),
+      settings_(first.settings_),
+      writer_(first.writer_),
+      definitions_(sql_, settings_, writer_) {}
+
+bool TableLoad::is_passing_fault(const mysql::ServerError& error) {
+  return error.number() == ER_LOCK_WAIT_TIMEOUT || error.sqlstate().starts_with("40") || error.sqlstate().starts_with("08") ||
+         error.sqlstate().starts_with("70");
 }
 
 std::vector<std::string> TableLoad::table_names() {
@@ -83,6 +90,18 @@ LoadedTable TableLoad::read(const std::string& table) {
   return described;
 }
 
+sql::TableRelations TableLoad::relations(bool is_named) {
+  const std::vector<std::string> names = table_names();
+  sql::TableRelations found{.id = sql::matching_table_name(names, target(), is_named)};
+  if (std::ranges::count(names, found.id) == 0) return {};
+  const Connection::Rows keys =
+      sql_.query(fmt::format("SELECT referenced_table_name FROM information_schema.key_column_usage "
+                             "WHERE table_schema = DATABASE() AND table_name = {} AND referenced_table_schema = DATABASE()",
+                             sql_.literal(found.id)));
+  for (const auto& key : keys) found.parents.push_back(key.at(0));
+  return found;
+}
+
 std::optional<bool> TableLoad::has_rows(const std::string& table) {
   try {
     return !sql_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", quote_name(table))).empty();
@@ -93,7 +112,7 @@ std::optional<bool> TableLoad::has_rows(const std::string& table) {
 }
 
 void TableLoad::lock(const std::string& table) {
-  const std::uint64_t id = cdc::Fingerprint().add(database_).add(table).value();
+  const std::uint64_t id = cdc::Fingerprint().add(settings_.database).add(table).value();
   if (sql_.query(fmt::format("SELECT GET_LOCK('sluice_load_{:x}', 86400)", id)).at(0).at(0) != "1")
     throw ConnectorError("mysql.setup", fmt::format("another load is writing table {}", quote_name(table)));
 }
@@ -220,17 +239,6 @@ void TableLoad::mark_as_ours(const std::string& name) {
   sql_.query(fmt::format("ALTER TABLE {} COMMENT '{}'", quote_name(name), own_comment(read(name))));
 }
 
-bool TableLoad::check_references() {
-  const Connection::Rows keys = sql_.query(fmt::format(
-      "SELECT table_name, delete_rule, constraint_schema = DATABASE() AND table_name = {0} FROM information_schema.referential_constraints "
-      "WHERE unique_constraint_schema = DATABASE() AND referenced_table_name = {0}",
-      sql_.literal(target())));
-  for (const auto& key : keys) {
-    if (key.at(2) != "1" && key[1] != "RESTRICT" && key[1] != "NO ACTION" && has_rows(target()).value_or(true)) refuse_cascade(key[0]);
-  }
-  return !keys.empty() && std::ranges::all_of(keys, [](const auto& key) { return key.at(2) == "1"; });
-}
-
 // The catalogue hides the tables on which the user has no privilege. A foreign key can refer only to a table with an index.
 bool TableLoad::may_have_hidden_references(const std::string& table) {
   if (Table(sql_, table).create_statement().find(" KEY ") == std::string::npos) return false;
@@ -279,20 +287,22 @@ sql::FileLedger TableLoad::ledger(const std::string& table) {
   return {.name = quote_name(sql::kLedgerTable),
           .target = table,
           .select = [this](const std::string& query) { return sql_.query(query); },
-          .literal = [this](std::string_view text) { return sql_.literal(text); }};
+          .literal = [this](std::string_view text) { return sql_.literal(text); },
+          .system = sql::FileLedger::System::kMysql,
+          .staging = staging()};
 }
 
-std::vector<std::string> TableLoad::ledger_changes(const LoadedTable& table) {
-  if (!uses_ledger()) return {};
-  return ledger(target()).statements(load().ledger, load().starts_empty() || !table.exists);
+std::vector<std::string> TableLoad::ledger_changes() {
+  if (!records_files_) return {};
+  return ledger(target()).statements(load().ledger, load().starts_empty() || !opened_.table.exists);
 }
 
-bool TableLoad::begin() {
+bool TableLoad::begin(bool has_siblings) {
   lock(staging());
   drop_abandoned();
   const LoadedTable table = read(target());
   const Plan plan = plan_for(table);
-  if (table.exists && load().mode == LoadMode::kReplace) check_references();
+  if (table.exists && load().mode == LoadMode::kReplace && (!has_siblings || load().direct)) check_references({this});
   const bool can_stage = create_marker();
   if (swaps_table()) check_can_swap();
   if (!can_stage || plan.empty() || (table.exists && wants_direct(plan))) return false;
@@ -312,131 +322,6 @@ LoadState TableLoad::status(std::string_view /*token*/) {
   if (is_done.value_or(false) || exists(staging("_renamed"))) return LoadState::kPublished;
   if (!is_done.has_value()) return load().direct ? LoadState::kUnknown : LoadState::kNone;
   return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
-}
-
-void TableLoad::open_target(const std::vector<std::string>& ledger_changes) {
-  sql_.query("BEGIN");
-  if (!ledger_changes.empty()) sql_.query_together(ledger_changes);
-  if (exists(staging("_done"))) sql_.query(fmt::format("INSERT INTO {} VALUES (1)", quote_name(staging("_done"))));
-  if (load().mode != LoadMode::kReplace || !exists(target()) || !has_rows(target()).value_or(true)) return;
-  // The server checks a foreign key after each row, so it would not delete a parent before its child.
-  const bool refers_to_itself = check_references();
-  const std::string deletion = "DELETE FROM " + quote_name(target());
-  if (!refers_to_itself) {
-    sql_.query("SAVEPOINT sluice_delete");
-    sql_.query(deletion);
-    if (!may_have_hidden_references(target())) return;
-    // No foreign key forbids the deletion, but a hidden one may have passed it on. Without the checks, none does.
-    sql_.query("ROLLBACK TO SAVEPOINT sluice_delete");
-  }
-  sql_.query("SET foreign_key_checks = 0");
-  sql_.query(deletion);
-  sql_.query("SET foreign_key_checks = 1");
-}
-
-// An upsert avoids ON DUPLICATE KEY, which needs a unique index, and acts on any of them.
-void TableLoad::copy_rows(const Plan& plan, bool in_order) {
-  const std::string staged = quote_name(staging());
-  if (load().mode == LoadMode::kUpsert) {
-    const std::string same_key = list(key_of(plan), "t.{0} = s.{0}", " AND ");
-    sql_.query(
-        fmt::format("DELETE s FROM (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t JOIN {0} s ON {3} "
-                    "WHERE s.{2} < t.{2}",
-                    staged, list(key_of(plan)), sql::kLoadOrder, same_key));
-    Plan assigned = plan;
-    std::erase_if(assigned, [](const Planned& column) { return column.is_key; });
-    const std::string joined = fmt::format("{} t JOIN {} s ON {}", quote_name(target()), staged, same_key);
-    if (!assigned.empty()) sql_.query(fmt::format("UPDATE {} SET {}", joined, list(assigned, "t.{0} = s.{0}")));
-    sql_.query("DELETE s FROM " + joined);
-  }
-  sql_.query(fmt::format("INSERT INTO {0} ({1}) SELECT {1} FROM {2} ORDER BY {3}", quote_name(target()), list(plan), staged,
-                         in_order ? sql::kLoadOrder : "NULL"));
-}
-
-void TableLoad::publish_by_rename(const LoadedTable& table, const Plan& plan, bool in_order) {
-  const std::string complete = staging(in_order ? "_new" : "");
-  if (in_order) {
-    drop(complete);
-    if (table.exists) {
-      check_can_swap();
-      sql_.query(fmt::format("CREATE TABLE {} LIKE {}", quote_name(complete), quote_name(target())));
-      alter(complete, table, plan);
-    } else {
-      create(complete, plan);
-    }
-    // The staging table stays as it is, because the rename may yet fail.
-    const bool merges = load().mode == LoadMode::kUpsert;
-    sql_.query(fmt::format("INSERT INTO {0} ({1}) SELECT {1} FROM {2} s ORDER BY {3}{4}", quote_name(complete), list(plan),
-                           quote_name(staging()), sql::kLoadOrder, merges ? " ON DUPLICATE KEY UPDATE " + list(plan, "{0} = s.{0}") : ""));
-  }
-  if (!table.exists || table.is_ours) mark_as_ours(complete);
-  // RENAME cannot share a transaction. The entries of a missing table mean nothing, so they can precede it. An existing table must never
-  // have the entries of the other, so it has none in between.
-  std::vector<std::string> changes = ledger_changes(table);
-  const auto is_deletion = [](const std::string& statement) { return statement.starts_with("DELETE"); };
-  const auto later = table.exists ? std::ranges::find_if_not(changes, is_deletion) : changes.end();
-  const auto commit = [&](std::vector<std::string> statements) {
-    if (statements.empty()) return;
-    statements.insert(statements.begin(), "BEGIN");
-    statements.emplace_back("COMMIT");
-    sql_.query_together(statements);
-  };
-  commit({changes.begin(), later});
-  const std::string retire = table.exists ? fmt::format("{} TO {}, ", quote_name(target()), quote_name(staging("_old"))) : "";
-  sql_.query(fmt::format("RENAME TABLE {}{} TO {}, {} TO {}", retire, quote_name(complete), quote_name(target()),
-                         quote_name(staging("_done")), quote_name(staging("_renamed"))));
-  commit({later, changes.end()});
-}
-
-void TableLoad::publish_in_place(const LoadedTable& table, const Plan& plan, bool in_order) {
-  const std::vector<std::string> changes = ledger_changes(table);
-  alter(target(), table, plan);
-  try {
-    open_target(changes);
-    copy_rows(plan, in_order);
-  } catch (const mysql::ServerError&) {
-    sql_.query("ROLLBACK");
-    Plan added = plan;
-    std::erase_if(added, [](const Planned& column) { return column.existing.has_value(); });
-    if (added.empty()) throw;
-    sql_.query(fmt::format("ALTER TABLE {} {}", quote_name(target()), list(added, "DROP COLUMN {0}")));
-    if (table.is_ours) mark_as_ours(target());
-    throw;
-  }
-  sql_.query("COMMIT");
-}
-
-void TableLoad::publish(std::uint64_t rows) {
-  if (status("") == LoadState::kPublished) return;
-  lock(target());
-  try {
-    const LoadedTable table = read(target());
-    const LoadedTable staged = read(staging());
-    check_may_fill(table);
-    const Plan plan = plan_for(table, staged);
-    sql::check_loaded_rows(std::stoull(sql_.query("SELECT count(*) FROM " + quote_name(staging())).at(0).at(0)), rows);
-    if (table.exists && !swaps_table()) return publish_in_place(table, plan, is_ordered(staged));
-    publish_by_rename(table, plan, is_ordered(staged));
-  } catch (const mysql::ServerError& error) {
-    if (is_passing_fault(error)) throw;
-    if (error.number() == ER_ROW_IS_REFERENCED_2) sql::refuse_load(error.what(), "Pass --upsert in place of --replace.");
-    sql::refuse_load(error.what(), error.sqlstate().starts_with("23") ? sql::kBadRowsHint : "");
-  }
-}
-
-void TableLoad::begin_direct() {
-  try {
-    lock(staging());
-    lock(target());
-    const LoadedTable table = read(target());
-    check_may_fill(table);
-    const std::vector<std::string> changes = ledger_changes(table);
-    // Without a plan, the session creates a missing table.
-    if (load().has_plan()) table.exists ? alter(target(), table, plan_for(table)) : create(target(), plan_for(table));
-    open_target(changes);
-  } catch (const OutcomeError& error) {
-    sql::refuse_load(error.what(), error.outcome().hint);
-  }
 }
 
 }  // namespace sluice::mysql_sink

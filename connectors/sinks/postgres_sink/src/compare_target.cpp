@@ -58,7 +58,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   Connection connection(server, context, config.load.is_set ? Workload::kLoad : Workload::kCommon);
   if (config.load.is_set) {
     TableLoad load(connection, config, context.connector_key());
-    if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
+    if (auto response = sql::act_on_load(load, config.load, arguments)) return std::move(*response);
   }
   const Rows facts = connection.query(
       fmt::format("{}SELECT current_schema(), EXISTS (SELECT FROM pg_event_trigger), name, to_regclass(name) "

@@ -12,7 +12,6 @@
 #include "column_types.hpp"
 #include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
-#include "dependent_views.hpp"
 #include "sink_session.hpp"
 
 namespace sluice::postgres {
@@ -42,30 +41,12 @@ constexpr const char* kStagedAttributes = R"(
       pg_get_serial_sequence(attrelid::regclass::text, $2::text) sequence
     WHERE attrelid = $1::regclass AND attname = $2::text)";
 
-// The columns of each foreign key to the table itself that no index serves. A small table needs none.
-constexpr const char* kUnindexedSelfReferences = R"(
-    SELECT (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey))
-    FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
-    WHERE c.oid = $1::regclass AND confrelid = c.oid
-      AND greatest(pg_relation_size(c.oid), (SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid))) > 256 * 1024
-      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indpred IS NULL
-                        AND (indkey::int2[])[0:cardinality(conkey) - 1] @> conkey))";
-
 // Whether the user may use the ledger, which is null if it is missing, and whether the user may create it, which is null without its
 // schema. The caller adds a third column.
 constexpr const char* kLedgerPrivileges = R"(
     SELECT has_table_privilege(t, 'SELECT') AND has_table_privilege(t, 'INSERT') AND has_table_privilege(t, 'DELETE'),
       has_schema_privilege(to_regnamespace($2), 'CREATE'), {}
     FROM to_regclass($1) t)";
-
-// For a lookup of each row. The statistics do not describe a table that this transaction fills or empties.
-constexpr const char* kPreferIndexes = "SET LOCAL enable_seqscan = off; SET LOCAL jit = off";
-
-// Connection, deadlock, resources, lock timeout, shutdown.
-bool is_passing_fault(const SqlError& error) {
-  constexpr auto kPrefixes = std::to_array<std::string_view>({"08", "40", "53", "55P03", "57"});
-  return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return error.sqlstate().starts_with(prefix); });
-}
 
 // As one document, such a list could not tell JSON's null from a missing item.
 bool is_list_of_json(const Type& type) {
@@ -74,12 +55,19 @@ bool is_list_of_json(const Type& type) {
 
 }  // namespace
 
-TableLoad::TableLoad(Connection& sql, const SinkConfig& config, std::string_view connector)
-    : ServerLoad(config.load, config.table, connector, '"'),
-      sql_(sql),
-      is_native_(config.native_types),
-      schema_(config.schema.empty() ? sql.first_schema() : config.schema) {
+TableLoad::TableLoad(Connection& sql, const sql::LoadSettings& load, const std::string& schema, const std::string& table,
+                     std::string_view connector, bool is_native)
+    : ServerLoad(load, table, connector, '"'), sql_(sql), is_native_(is_native), schema_(schema.empty() ? sql.first_schema() : schema) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema") sql::refuse_load(fmt::format("the schema {} is reserved", schema_));
+}
+
+std::unique_ptr<sql::LoadSteps> TableLoad::sibling(const sql::SiblingLoad& other) {
+  return std::make_unique<TableLoad>(sql_, other.load, other.schema.value_or(schema_), other.table, other.connector, is_native_);
+}
+
+bool TableLoad::is_passing_fault(const SqlError& error) {
+  constexpr auto kPrefixes = std::to_array<std::string_view>({"08", "40", "53", "55P03", "57"});
+  return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return error.sqlstate().starts_with(prefix); });
 }
 
 bool TableLoad::holds(const std::string& table, std::string_view condition) {
@@ -127,6 +115,18 @@ LoadedTable TableLoad::read(const std::string& table, bool with_key) {
   }
   described.is_ours = found.view(0, 1) == own_comment(described);
   return described;
+}
+
+sql::TableRelations TableLoad::relations(bool is_named) {
+  const Rows keys = sql_.query(
+      "SELECT c.oid, confrelid FROM pg_class c LEFT JOIN pg_constraint ON conrelid = c.oid AND contype = 'f' WHERE c.oid = to_regclass($1)",
+      {qualified(sql::matching_table_name(table_names(), target(), is_named))});
+  sql::TableRelations found;
+  for (int i = 0; i < keys.size(); ++i) {
+    found.id = keys.text(i, 0);
+    if (!keys.is_null(i, 1)) found.parents.push_back(keys.text(i, 1));
+  }
+  return found;
 }
 
 std::optional<bool> TableLoad::has_rows(const std::string& table) {
@@ -250,27 +250,21 @@ sql::FileLedger TableLoad::ledger(const std::string& table) {
     }
     return texts;
   };
-  return {.name = qualified(sql::kLedgerTable), .target = table, .select = select, .literal = string_literal};
+  return {.name = qualified(sql::kLedgerTable),
+          .target = table,
+          .select = select,
+          .literal = string_literal,
+          .system = sql::FileLedger::System::kPostgres,
+          .schema = schema_,
+          .staging = staging()};
 }
 
-void TableLoad::record_files(const LoadedTable& table) {
-  const std::vector<std::string> statements = ledger(target()).statements(load().ledger, load().starts_empty() || !table.exists);
-  if (statements.empty()) return;
-  try {
-    sql_.query(fmt::format("SAVEPOINT sluice_files; {}; RELEASE sluice_files", fmt::join(statements, "; ")));
-  } catch (const SqlError& error) {
-    // For example, the database's encoding lacks a character of a file's name.
-    if (load().ledger.is_required || is_passing_fault(error)) throw;
-    sql_.query("ROLLBACK TO sluice_files");
-  }
-}
-
-bool TableLoad::begin() {
+bool TableLoad::begin(bool has_siblings) {
   lock(staging());
   drop_abandoned();
   const LoadedTable table = read(target());
   const Plan plan = plan_for(table);
-  if (table.exists && load().mode == LoadMode::kReplace) check_no_cascade();
+  if (table.exists && load().mode == LoadMode::kReplace && !has_siblings) check_no_cascade({this});
   if (plan.empty() || (table.exists && wants_direct(plan))) return false;
   const auto facts = sql_.later(fmt::format("SELECT to_regnamespace($1), {}", publishes_new_tables()), {quote(schema_)});
   std::string columns = staged_columns(plan);
@@ -297,176 +291,24 @@ bool TableLoad::begin() {
   return true;
 }
 
-LoadState TableLoad::status(std::string_view token) {
-  lock(staging());
-  if (!token.empty()) {
-    const std::string state = sql_.query("SELECT pg_xact_status($1::xid8)", {std::string(token)}).text(0, 0);
-    return state == "committed" ? LoadState::kPublished : state == "aborted" ? LoadState::kNone : LoadState::kUnknown;
-  }
-  if (holds(staging("_done"), "true")) return LoadState::kPublished;
-  if (!secure_staging("") || !secure_staging("_offsets")) return LoadState::kNone;
-  return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
-}
-
-// Like status, it secures the staging tables of an unpublished load.
-bool TableLoad::is_published() {
+LoadState TableLoad::lock_staging() {
   lock(staging());
   const Rows found = sql_.query(R"(
       SELECT to_regclass($1) IS NOT NULL,
         EXISTS (SELECT FROM pg_class, aclexplode(relacl) WHERE oid IN (to_regclass($2), to_regclass($3)) AND grantee <> relowner))",
                                 {qualified(staging("_done")), qualified(staging()), qualified(staging("_offsets"))});
-  return found.flag(0, 0) || (found.flag(0, 1) && status("") == LoadState::kPublished);
+  if (found.flag(0, 0)) return LoadState::kPublished;
+  return !found.flag(0, 1) || (secure_staging("") && secure_staging("_offsets")) ? LoadState::kStaged : LoadState::kNone;
 }
 
-void TableLoad::check_no_cascade() {
-  const Rows children = sql_.query(R"(
-      WITH own AS (SELECT $1::regclass::oid UNION SELECT relid FROM pg_partition_tree($1::regclass))
-      SELECT conrelid::regclass FROM pg_constraint
-      WHERE confrelid IN (TABLE own) AND conrelid NOT IN (TABLE own) AND confdeltype IN ('c', 'n', 'd'))",
-                                   {qualified(target())});
-  if (!children.empty() && has_rows(target()).value_or(true)) refuse_cascade(children.view(0, 0));
-}
-
-// The server looks for the children of each deleted row, which takes quadratic time without an index.
-bool TableLoad::delete_rows() {
-  const Rows keys = sql_.query(kUnindexedSelfReferences, {qualified(target())});
-  // An index cannot be dropped while a trigger is pending.
-  const bool may_index = holds(target(), R"(pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
-      AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tginitdeferred AND tgtype & 8 = 8))");
-  const bool may_truncate = holds(target(), R"(has_table_privilege(oid, 'TRUNCATE')
-      AND NOT EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid AND conrelid <> c.oid AND conparentid = 0)
-      AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 8 = 8))");
-  if (!keys.empty() && !may_index && may_truncate) return false;
-  std::string indexes;
-  for (int i = 0; may_index && i < keys.size(); ++i) {
-    const std::string index = staging(fmt::format("_index{}", i));
-    sql_.query(fmt::format("CREATE INDEX {} ON {} ({}); {}", quote(index), qualified(target()), keys.view(i, 0), kPreferIndexes));
-    append_item(indexes, qualified(index));
-  }
-  sql_.query("DELETE FROM " + own_rows(target()));
-  if (!indexes.empty()) sql_.query("DROP INDEX " + indexes);
-  return !has_rows(target()).value_or(false);
-}
-
-// After a TRUNCATE, a reader with an older snapshot sees no rows at all. It is used only where DELETE is forbidden, slow or incomplete.
-void TableLoad::empty_target() {
-  if (!has_rows(target()).value_or(true) && !holds(target(), "row_security_active(oid)")) return;
-  check_no_cascade();
-  const std::string rows = own_rows(target());
-  sql_.query("SAVEPOINT sluice_delete");
-  try {
-    if (!holds(target(), "row_security_active(oid)") && delete_rows()) return;
-  } catch (const SqlError& error) {
-    if (error.sqlstate() == "23503") sql::refuse_load(error.what(), "Pass --upsert in place of --replace.");
-    // No privilege, a publication without a replica identity, or a trigger.
-    if (error.sqlstate() != "42501" && error.sqlstate() != "55000" && error.sqlstate() != "P0001") throw;
-  }
-  sql_.query("ROLLBACK TO sluice_delete");
-  sql_.query("TRUNCATE " + rows);
-}
-
-void TableLoad::alter_column(const Planned& column, const Type& type) {
-  const std::string table = qualified(target());
-  if (column.existing) {
-    const DependentViews views = DependentViews::of(sql_, table, column.name);
-    if (!views.are_replaceable)
-      sql::refuse_load(fmt::format("column {} needs the type {}, but is used by {}", column.name, type_name(type), views.names));
-    sql_.query(fmt::format("{0}ALTER TABLE {1} ALTER {2} TYPE {3} USING {2}::text::{3}; {4}", views.drop, table, column.quoted,
-                           type_name(type), views.create));
-  } else {
-    sql_.query(fmt::format("ALTER TABLE {} ADD {} {}", table, column.quoted, type_name(type)));
-  }
-  if (const std::string note = type_note(target(), column, type); !note.empty()) sql_.query(note);
-}
-
-LoadedTable TableLoad::open_target() {
-  lock(target());
-  sql_.begin();
-  if ((load().mode == LoadMode::kReplace || load().mode == LoadMode::kUpsert) && holds(target(), "relkind IN ('r', 'p')"))
-    sql_.query(fmt::format("LOCK {} IN SHARE ROW EXCLUSIVE MODE", own_rows(target())));
-  LoadedTable table = read(target());
-  check_may_fill(table);
-  return table;
-}
-
-void TableLoad::prepare_target(const LoadedTable& table, const Plan& plan) {
-  if (!table.exists) sql_.query(fmt::format("CREATE TABLE {} ()", qualified(target())));
-  if (load().mode == LoadMode::kReplace) empty_target();
-  bool is_altered = false;
-  for (const Planned& column : plan) {
-    if (!column.new_type || (column.existing && column.existing->native == type_name(*column.new_type))) continue;
-    alter_column(column, *column.new_type);
-    is_altered = true;
-  }
-  if (!table.exists && !load().key.empty())
-    sql_.query(fmt::format("ALTER TABLE {} ADD PRIMARY KEY ({})", qualified(target()), list(key_of(plan))));
-  if (is_altered && (table.is_ours || !table.exists)) mark_as_ours(read(target(), /*with_key=*/false));
-}
-
-// An upsert avoids ON CONFLICT, so that it needs neither a unique index nor a value for every required column.
-void TableLoad::copy_rows(const Plan& plan, bool in_order) {
-  const std::string staged = qualified(staging());
-  std::string filter;
-  if (load().mode == LoadMode::kUpsert) {
-    const std::string same_key = list(key_of(plan), "t.{0} = s.{0}", " AND ");
-    sql_.query(fmt::format(R"(ANALYZE {0};
-        DELETE FROM {0} s USING (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t WHERE {3} AND s.{2} < t.{2})",
-                           staged, list(key_of(plan)), sql::kLoadOrder, same_key));
-    Plan assigned = plan;
-    const Rows fixed =
-        sql_.query("SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attidentity = 'a'", {qualified(target())});
-    for (int i = 0; i < fixed.size(); ++i) std::erase_if(assigned, [&](const Planned& column) { return column.name == fixed.view(i, 0); });
-    if (!assigned.empty())
-      sql_.query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {}", own_rows(target()), list(assigned, "{0} = s.{0}"), staged, same_key));
-    filter = fmt::format(" WHERE NOT EXISTS (SELECT FROM {} t WHERE {})", own_rows(target()), same_key);
-  }
-  if (in_order) filter += fmt::format(" ORDER BY {}", sql::kLoadOrder);
-  sql_.query(fmt::format("INSERT INTO {0} ({1}) OVERRIDING SYSTEM VALUE SELECT {1} FROM {2} s{3}", qualified(target()), list(plan), staged,
-                         filter));
-}
-
-void TableLoad::publish(std::uint64_t rows) {
-  if (is_published()) return;
-  try {
-    const bool records_files = uses_ledger();
-    const LoadedTable table = open_target();
-    if (records_files) record_files(table);
-    const LoadedTable staged = read(staging(), /*with_key=*/false);
-    const Plan plan = plan_for(table, staged);
-    const bool is_copied = table.exists || is_ordered(staged);
-    // The offset commits with the rows, so it counts them without a scan, unless the table was left alone between two runs.
-    const std::string offset = fmt::format("SELECT FROM {} WHERE next_offset = {}", qualified(staging("_offsets")), rows);
-    if (is_copied || load().resumed || sql_.query(offset).empty())
-      sql::check_loaded_rows(sql_.query("SELECT count(*) FROM " + qualified(staging())).number(0, 0), rows);
-    if (is_copied) {
-      prepare_target(table, plan);
-      copy_rows(plan, is_ordered(staged));
-    } else {
-      sql_.enqueue(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(staging()), quote(target())));
-      mark_as_ours(staged);
-      grant_default_privileges(sql_, qualified(target()));
-    }
-    sql_.query(create_tables_to_make_private(sql_, {{qualified(staging("_done")), "()"}}, /*is_unlogged=*/true) + "COMMIT");
-  } catch (const SqlError& error) {
-    if (is_passing_fault(error)) throw;
-    sql::refuse_load(error.what(), error.sqlstate().starts_with("23") ? sql::kBadRowsHint : "");
-  }
-}
-
-std::string TableLoad::begin_direct() {
-  sql_.set_up(Workload::kLoad);
-  try {
+LoadState TableLoad::status(std::string_view token) {
+  if (!token.empty()) {
     lock(staging());
-    const bool records_files = uses_ledger();
-    const LoadedTable table = open_target();
-    if (records_files) record_files(table);
-    // Without a plan, the session creates a missing table.
-    if (table.exists || load().has_plan()) prepare_target(table, plan_for(table));
-    if (load().mode == LoadMode::kUpsert) sql_.query(kPreferIndexes);
-    return sql_.query("SELECT pg_current_xact_id()").text(0, 0);
-  } catch (const SqlError& error) {
-    sql::refuse_load(error.what());
+    const std::string state = sql_.query("SELECT pg_xact_status($1::xid8)", {std::string(token)}).text(0, 0);
+    return state == "committed" ? LoadState::kPublished : state == "aborted" ? LoadState::kNone : LoadState::kUnknown;
   }
+  if (const LoadState state = lock_staging(); state != LoadState::kStaged) return state;
+  return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
 }
 
 }  // namespace sluice::postgres

@@ -87,6 +87,15 @@ sql::LoadedTable Load::describe(bool is_named) {
   return described;
 }
 
+sql::TableRelations Load::relations(bool is_named) {
+  const std::string name = sql::matching_table_name(table_names(), table_, is_named);
+  if (!target_.inspect(name)) return {};
+  sql::TableRelations found{.id = sql::lower_case(name)};
+  target_.run("SELECT `table` FROM pragma_foreign_key_list(?)", {name},
+              [&](sqlite3_stmt* row) { found.parents.push_back(sql::lower_case(text_of(row, 0))); });
+  return found;
+}
+
 sql::FileLedger Load::ledger(const std::string& table) {
   const auto select = [this](const std::string& query) {
     sql::FileLedger::Rows rows;
@@ -96,9 +105,12 @@ sql::FileLedger Load::ledger(const std::string& table) {
     });
     return rows;
   };
-  return {.name = sql::kLedgerTable, .target = table, .select = select, .literal = [](std::string_view text) {
-            return sql::quote(text, '\'');
-          }};
+  return {.name = sql::kLedgerTable,
+          .target = table,
+          .select = select,
+          .literal = [](std::string_view text) { return sql::quote(text, '\''); },
+          .system = sql::FileLedger::System::kSqlite,
+          .staging = staging_};
 }
 
 void Load::record_files(const Definition& table) {
@@ -145,7 +157,7 @@ Definition Load::staging_definition(const Definition& table) const {
   return staged;
 }
 
-bool Load::begin() {
+bool Load::begin(bool /*has_siblings*/) {
   const bool stages = !load_.direct && load_.has_plan();
   refuse_if_rejected([&] {
     target_.transact([&] {
@@ -187,11 +199,14 @@ WriteRules Load::start() {
   if (!load_.direct) return rules;
   refuse_if_rejected([&] {
     target_.write_state(state_key_, "0");
-    record_files(table);
+    check_may_fill(table);
+    checked_tables_ = {table_};
     earlier_orphans_ = count_orphans();
+    record_files(table);
     staged.name = table_;
     if (!table.exists()) return staged.exists() ? create_table(target_, staged) : void();
-    make_ready(table, staged);
+    if (load_.mode == LoadMode::kReplace) empty_tables({this});
+    adapt_columns(table, staged);
     if (rules.upserts && rules.key != table.key)
       target_.run(fmt::format("CREATE INDEX {} ON {} ({})", quote(staging_), quote(table_), name_list(rules.key)));
   });
@@ -211,10 +226,10 @@ void Load::add_rows(std::uint64_t rows) {
 
 std::map<std::string, std::int64_t> Load::count_orphans() {
   std::map<std::string, std::int64_t> orphans;
-  target_.run(
-      "SELECT s.name FROM sqlite_schema s, pragma_foreign_key_list(s.name) k WHERE s.type = 'table' AND ? COLLATE NOCASE IN (s.name, "
-      "k.`table`)",
-      {table_}, [&](sqlite3_stmt* row) { orphans[text_of(row, 0)] = 0; });
+  target_.run("SELECT s.name, k.`table` FROM sqlite_schema s, pragma_foreign_key_list(s.name) k WHERE s.type = 'table'", {},
+              [&](sqlite3_stmt* row) {
+                if (has_name(checked_tables_, text_of(row, 0)) || has_name(checked_tables_, text_of(row, 1))) orphans[text_of(row, 0)] = 0;
+              });
   for (auto& [name, count] : orphans) {
     try {
       count = select_integer(target_, "SELECT count(*) FROM pragma_foreign_key_check(?)", {name});
@@ -233,13 +248,18 @@ void Load::refuse_new_orphans(const char* hint) {
   }
 }
 
-void Load::make_ready(Definition& table, const Definition& staged) {
-  if (load_.mode == LoadMode::kCreate && count_rows(target_, table_, /*exact=*/false) > 0) sql::refuse_filled_table(table_);
-  if (load_.mode == LoadMode::kReplace) {
-    target_.run("DELETE FROM " + quote(table_));
-    // A new row could get the key of an old one, and with it that row's children.
-    refuse_new_orphans("Pass --upsert in place of --replace.");
-  }
+void Load::check_may_fill(const Definition& table) {
+  if (load_.mode == LoadMode::kCreate && table.exists() && count_rows(target_, table_, /*exact=*/false) > 0)
+    sql::refuse_filled_table(table_);
+}
+
+void Load::empty_tables(const std::vector<Load*>& loads) {
+  for (const Load* const each : loads) target_.run("DELETE FROM " + quote(each->table_));
+  // A new row could get the key of an old one, and with it that row's children.
+  refuse_new_orphans("Pass --upsert in place of --replace.");
+}
+
+void Load::adapt_columns(Definition& table, const Definition& staged) {
   bool is_retyped = false;
   for (const Column& column : staged.columns) {
     Column* const existing = table.find(column.name);
@@ -273,23 +293,42 @@ void Load::move_rows(const Definition& table, const Definition& staged) {
   target_.drop({.name = staging_});
 }
 
-void Load::publish(std::uint64_t rows) {
-  refuse_if_rejected([&] {
-    target_.transact([&] {
-      if (status("") == sql::LoadState::kPublished) return;
-      sql::check_loaded_rows(written_rows(), rows);
-      if (load_.mode != LoadMode::kUpsert) sql::check_loaded_rows(count_rows(target_, staging_, /*exact=*/true), rows);
-      target_.write_state(state_key_, kPublished);
-      Definition table = read_definition(target_, table_);
-      record_files(table);
-      if (!table.exists()) return rename_table(target_, staging_, table_);
-      const Definition staged = read_definition(target_, staging_);
-      earlier_orphans_ = count_orphans();
-      make_ready(table, staged);
-      move_rows(table, staged);
-      refuse_new_orphans();
-    });
+void Load::fill_table(bool is_staged) {
+  Definition table = read_definition(target_, table_);
+  if (is_staged && !table.exists()) return rename_table(target_, staging_, table_);
+  Definition staged = is_staged ? read_definition(target_, staging_) : staging_definition(table);
+  staged.name = table_;
+  if (!table.exists()) return create_table(target_, staged);
+  adapt_columns(table, staged);
+  if (is_staged) move_rows(table, staged);
+}
+
+void Load::publish_in_transaction(sql::LoadGroup& group) {
+  std::vector<Load*> loads = group.loads<Load>();
+  std::erase_if(loads, [](Load* each) { return each->status("") == sql::LoadState::kPublished; });
+  loads = sql::flattened(sql::flattened(sql::load_families(loads)));
+  const std::vector<Load*> children_first(loads.rbegin(), loads.rend());
+  std::vector<Load*> replaced;
+  group.for_each(children_first, [&](Load& each) {
+    if (const std::optional<std::uint64_t> rows = group.rows_of(each)) {
+      sql::check_loaded_rows(each.written_rows(), *rows);
+      if (each.load_.mode != LoadMode::kUpsert) sql::check_loaded_rows(count_rows(target_, each.staging_, /*exact=*/true), *rows);
+      target_.write_state(each.state_key_, kPublished);
+    }
+    const Definition table = read_definition(target_, each.table_);
+    each.check_may_fill(table);
+    if (table.exists()) checked_tables_.push_back(each.table_);
+    if (table.exists() && each.load_.mode == LoadMode::kReplace) replaced.push_back(&each);
   });
+  earlier_orphans_ = count_orphans();
+  group.for_each(children_first, [&](Load& each) { each.record_files(read_definition(target_, each.table_)); });
+  if (!replaced.empty()) empty_tables(replaced);
+  group.for_each(loads, [&](Load& each) { each.fill_table(group.rows_of(each).has_value()); });
+  refuse_new_orphans();
+}
+
+void Load::publish(sql::LoadGroup& group) {
+  refuse_if_rejected([&] { target_.transact([&] { publish_in_transaction(group); }); });
 }
 
 void Load::commit_direct(std::uint64_t rows, bool commits) {
@@ -322,12 +361,12 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
   }
   if (!error && !std::filesystem::is_directory(path.parent_path(), error))
     throw ConnectorError(kError, fmt::format("the directory {} does not exist", path.parent_path().string()), {.hint = "Create it."});
-  const bool stays_missing = step != "begin" && !std::filesystem::exists(settings.path, error) && !error;
+  const bool stays_missing = step != "begin" && step != "publish_all" && !std::filesystem::exists(settings.path, error) && !error;
   Target target(open_database(stays_missing ? ":memory:" : settings.path, /*creates=*/true, context), settings.path, settings.table,
                 context);
   const std::string connector(context.connector_key());
   Load load(target, settings, connector);
-  if (auto response = sql::act_on_load(load, arguments)) return *std::move(response);
+  if (auto response = sql::act_on_load(load, settings.load, arguments)) return *std::move(response);
   if (step == "inspect" || step == "count" || step == "truncate") return count_tables(target, step, request["tables"]);
   const bool has_state = target.inspect("sluice_state").has_value();
   if (step == "offset") {

@@ -16,12 +16,18 @@ class Load final : public sql::LoadSteps {
   // The first two arguments outlive this object.
   Load(Target& target, const Settings& settings, std::string_view connector)
       : target_(target), load_(settings.load), table_(settings.table), connector_(connector) {}
+  Load(Target& target, const sql::SiblingLoad& other)
+      : target_(target), load_(other.load), table_(other.table), connector_(other.connector) {}
 
   [[nodiscard]] sql::LoadedTable describe(bool is_named) override;
-  [[nodiscard]] bool begin() override;
+  [[nodiscard]] bool begin(bool has_siblings) override;
   [[nodiscard]] sql::LoadState status(std::string_view token) override;
-  void publish(std::uint64_t rows) override;
+  void publish(sql::LoadGroup& group) override;
   void forget() override;
+  [[nodiscard]] sql::TableRelations relations(bool is_named) override;
+  [[nodiscard]] std::unique_ptr<sql::LoadSteps> sibling(const sql::SiblingLoad& other) override {
+    return std::make_unique<Load>(target_, other);
+  }
 
   // Call it before the first row. A direct load begins its only transaction here.
   [[nodiscard]] WriteRules start();
@@ -36,12 +42,18 @@ class Load final : public sql::LoadSteps {
   [[nodiscard]] std::uint64_t written_rows();
   [[nodiscard]] sql::FileLedger ledger(const std::string& table);
   void record_files(const Definition& table);
-  // Empties the table if the mode says so, and gives it the columns of `staged`.
-  void make_ready(Definition& table, const Definition& staged);
-  // Counts the rows without a parent, in the table and in those that refer to it.
+  // Throws if the mode needs an empty table.
+  void check_may_fill(const Definition& table);
+  void empty_tables(const std::vector<Load*>& loads);
+  // Gives the table the columns of `staged`.
+  void adapt_columns(Definition& table, const Definition& staged);
+  // Counts the rows without a parent, in the checked tables and in those that refer to them.
   [[nodiscard]] std::map<std::string, std::int64_t> count_orphans();
   void refuse_new_orphans(const char* hint = "Load the referenced table first.");
   void move_rows(const Definition& table, const Definition& staged);
+  // Creates or adapts the table, and moves the staged rows into it.
+  void fill_table(bool is_staged);
+  void publish_in_transaction(sql::LoadGroup& group);
 
   Target& target_;
   const sql::LoadSettings& load_;
@@ -49,10 +61,11 @@ class Load final : public sql::LoadSteps {
   const std::string connector_;
   const std::string staging_ = sql::staging_name(connector_);
   const std::string state_key_ = connector_ + ":load";
+  std::vector<std::string> checked_tables_;  // those that the transaction changes
   std::map<std::string, std::int64_t> earlier_orphans_;
 };
 
-// The action `load_target`. Only the step `begin` creates the file.
+// The action `load_target`. Only the steps `begin` and `publish_all` create the file.
 [[nodiscard]] std::string act_on_load_target(const Settings& settings, Context& context, std::string_view arguments);
 
 }  // namespace sluice::sqlite

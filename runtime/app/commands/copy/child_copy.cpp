@@ -56,6 +56,10 @@ boost::json::value ChildCopy::output_in(const std::filesystem::path& directory) 
   return boost::json::parse(files::read(directory / kChildOutputFile, kChildResultBytesMax).value_or(""), invalid);
 }
 
+Result<void> ChildCopy::replace_output(const std::filesystem::path& directory, const boost::json::value& output) {
+  return files::write_atomically(directory / kChildOutputFile, boost::json::serialize(output), 0600);
+}
+
 // Leaves the child to be reaped, so that its id stays valid for a signal.
 void ChildCopy::await() const {
   siginfo_t exit{};

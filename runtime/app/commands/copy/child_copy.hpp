@@ -24,6 +24,7 @@ class ChildCopy {
   [[nodiscard]] static Result<ChildCopy> start(std::vector<std::string> arguments, const std::filesystem::path& directory, bool is_json);
   // The JSON that the last child has printed there, also that of an earlier command. Null if it is missing or incomplete.
   [[nodiscard]] static boost::json::value output_in(const std::filesystem::path& directory);
+  [[nodiscard]] static Result<void> replace_output(const std::filesystem::path& directory, const boost::json::value& output);
 
   // Valid until finish().
   [[nodiscard]] pid_t id() const { return id_; }

@@ -15,6 +15,7 @@
 #include "runtime/app/commands/copy/load_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
+#include "runtime/app/commands/copy/pending_load.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 
@@ -36,10 +37,11 @@ class StagedTable final : public Publication {
   void accompany(CopyWatch& watch) override { watch.on_complete(std::bind_front(&StagedTable::complete, this)); }
   Result<CopySummary> publish(CopyOutcome outcome) override;
   // The attempt outlasts the summary, so that a command that has printed none can be repeated.
-  Result<void> release() override { return state_.work.discard_attempt(); }
+  Result<void> release() override { return is_pending_ ? Result<void>() : state_.work.discard_attempt(); }
 
  private:
   [[nodiscard]] bool is_direct() const;
+  [[nodiscard]] bool has_siblings() const { return !job_.input.directory.empty(); }
   [[nodiscard]] Result<json::value> step(const char* name, json::object arguments = {});
   // The load exists from adopt() on.
   [[nodiscard]] StagedLoad& load() const { return *attempt_.load; }  // NOLINT(bugprone-unchecked-optional-access)
@@ -47,12 +49,16 @@ class StagedTable final : public Publication {
   [[nodiscard]] TableFacts first_table() const { return load().table.value_or(TableFacts()); }
   [[nodiscard]] Result<void> store_setting(json::object setting);
   void note_files(const LoadPlan& plan);
+  [[nodiscard]] Result<void> begin_without_rows(const LoadPlan& plan);
+  // Creates the staging table if the sink can. Returns false if a direct load must wait for the parent.
+  [[nodiscard]] Result<bool> begin_staging(json::object setting, bool is_partial_update);
   [[nodiscard]] Result<std::string> status();
   [[nodiscard]] Result<void> discard();
   // Runs after the last row, while the sink is still open.
   [[nodiscard]] Result<void> complete(pipeline::Supervisor& supervisor, const store::Store& store, const CopyOutcome& outcome);
   [[nodiscard]] Result<void> commit(const CopyOutcome& outcome);
   [[nodiscard]] Result<void> clean_up();
+  [[nodiscard]] PendingLoad pending_load() const;
   [[nodiscard]] CopySummary summary() const;
 
   CopyState& state_;
@@ -62,6 +68,7 @@ class StagedTable final : public Publication {
   TableFacts table_;
   bool is_published_ = false;  // by an earlier run
   bool is_empty_ = false;      // the input has no rows
+  bool is_pending_ = false;    // the parent has the rest to do
 };
 
 bool StagedTable::is_direct() const {
@@ -171,6 +178,27 @@ void StagedTable::note_files(const LoadPlan& plan) {
                                {"last_entry", table_.known.value_or(LedgerFacts()).last_entry}};
 }
 
+// Such a load has no staging table, and repeating it does no harm.
+Result<void> StagedTable::begin_without_rows(const LoadPlan& plan) {
+  const CopyOptions& options = job_.options;
+  const SelectedFiles selection = plan.selection.value_or(SelectedFiles());
+  const bool is_complete = plan.has_columns && selection.held.empty() && selection.unfinished.empty();
+  // Among several tables, a header alone stands for an empty one.
+  const bool is_empty_table = has_siblings() && is_complete && (options.replace || !table_.is_present());
+  if (!is_empty_table && options.replace && options.round.empty() && table_.may_have_rows())
+    return fail(copy_failure("source", "", "the input has no rows", "").with("note", kLoadUnchanged));
+  is_empty_ = true;
+  if (!is_empty_table && !selection_amends_ledger(state_.work.path())) return {};
+  if (is_empty_table) SLUICE_CHECK(adopt_plan(state_.console, options, state_.work, plan, attempt_));
+  note_files(plan);
+  load().setting = is_empty_table ? plan.load : json::object{{"mode", "append"}};
+  SLUICE_CHECK(state_.configure());
+  is_pending_ = has_siblings();
+  if (is_pending_) return state_.store();
+  SLUICE_CHECK(step("publish"));
+  return {};
+}
+
 Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
   const std::string identity = fmt::format("{:?} {::?} {:?} {::?} {:?} {}", job_.source.identity, job_.paths, job_.destination.identity,
                                            job_.options.destination_settings, job_.schema, json::serialize(json::value(table_.name)));
@@ -180,9 +208,7 @@ Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
   if (plan) {
     load().selection = plan->selection;
     if (plan->rows == 0 && (plan->has_columns || !job_.paths.empty() || selects_files(job_.options))) {
-      if (job_.options.replace && job_.options.round.empty() && table_.may_have_rows())
-        return fail(copy_failure("source", "", "the input has no rows", "").with("note", kLoadUnchanged));
-      is_empty_ = true;
+      SLUICE_CHECK(begin_without_rows(*plan));
       return false;
     }
     SLUICE_CHECK(adopt_plan(state_.console, job_.options, state_.work, *plan, attempt_));
@@ -197,23 +223,32 @@ Result<bool> StagedTable::begin(const std::optional<LoadPlan>& plan) {
       return fail(copy_failure("source", cause, "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
     }
   }
+  return begin_staging(std::move(setting), is_partial_update);
+}
+
+Result<bool> StagedTable::begin_staging(json::object setting, bool is_partial_update) {
   // The attempt comes first, so that a later run finds the staging table.
   SLUICE_CHECK(store_setting(setting));
-  const Result<json::value> begun = step("begin");
+  const Result<json::value> begun = step("begin", {{"has_siblings", has_siblings()}});
   if (!begun) {
     std::ignore = discard();
     return fail(begun.error());
   }
-  if (value_field(*begun, "direct") == is_direct()) return true;
-  if (is_partial_update) {
+  const bool is_as_planned = value_field(*begun, "direct") == is_direct();
+  if (!is_as_planned && is_partial_update) {
     SLUICE_CHECK(discard());
     return fail(copy_failure("destination", "", "some rows lack columns that others have, so this upsert needs a unique index on its key",
                              "Create that index, or give every row the same columns.")
                     .with("note", kLoadUnchanged));
   }
-  setting["direct"] = !is_direct();
-  SLUICE_CHECK(store_setting(setting));
-  return true;
+  if (!is_as_planned) {
+    setting["direct"] = !is_direct();
+    SLUICE_CHECK(store_setting(setting));
+  }
+  std::error_code ignored;
+  is_pending_ = is_direct() && has_siblings() && std::filesystem::exists(job_.input.directory / kUnpublishedParentFile, ignored);
+  if (is_pending_) SLUICE_CHECK(discard());
+  return !is_pending_;
 }
 
 Result<void> StagedTable::complete(pipeline::Supervisor& supervisor, const store::Store& store, const CopyOutcome& outcome) {
@@ -282,14 +317,26 @@ Result<void> StagedTable::clean_up() {
 }
 
 Result<CopySummary> StagedTable::publish(CopyOutcome outcome) {
-  if (is_empty_) return summary();
-  if (!is_published_) SLUICE_CHECK(commit(outcome));
+  if (is_empty_ || is_pending_) return summary();
+  is_pending_ = has_siblings() && !is_published_ && !is_direct() && !outcome.failure;
+  if (!is_published_ && !is_pending_) SLUICE_CHECK(commit(outcome));
   if (job_.options.replace && routes_records(job_))
     state_.warnings.emplace_back("--replace cannot empty the tables that the records choose, so any rows that they had are still there");
   if (std::string text = repetition_warning(job_.options, load().selection.value_or(SelectedFiles())); !text.empty())
     state_.warnings.push_back(std::move(text));
-  SLUICE_CHECK(clean_up());
+  if (!is_pending_) SLUICE_CHECK(clean_up());
   return summary();
+}
+
+PendingLoad StagedTable::pending_load() const {
+  return {.run = attempt_.run,
+          .table = first_table().name,
+          .setting = parsed_as<std::string>(value_field(json::parse(endpoints_.sink().plugin_config_json), "load")),
+          .rows = is_empty_ ? std::nullopt : std::optional(load().rows.value_or(0)),
+          .key = state_.work.path().filename().string(),
+          .ends = load().ends,
+          .replaces_rows = job_.options.replace && first_table().may_have_rows(),
+          .is_direct = is_direct()};
 }
 
 CopySummary StagedTable::summary() const {
@@ -298,12 +345,13 @@ CopySummary StagedTable::summary() const {
   const std::string name = routes_records(job_) ? job_.table : first_table().name;
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
-  if (rows == 0 && bad_rows == 0 && !first_table().is_present()) text = "The input has no rows, so no table was created.";
+  if (rows == 0 && bad_rows == 0 && !first_table().is_present() && !is_pending_) text = "The input has no rows, so no table was created.";
   const SelectedFiles selection = load().selection.value_or(SelectedFiles());
   if (selects_files(job_.options)) text += selection_summary(selection);
   const std::string file = job_.options.bad_rows.empty() ? "the earlier run's file" : job_.options.bad_rows.string();
   if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), file);
   CopySummary result{.rows = rows, .tables = {{table, rows}}, .text = printable(text) + "\n"};
+  if (is_pending_) result.details[kPendingLoadMember] = as_json(pending_load());
   if (!job_.options.bad_rows.empty()) result.details["bad_rows"] = bad_rows;
   if (selects_files(job_.options)) {
     result.details["loaded_files"] = is_empty_ ? 0 : selection.loaded;
@@ -311,6 +359,7 @@ CopySummary StagedTable::summary() const {
   }
   if (!job_.options.round.empty()) {
     result.details["held"] = as_json(selection.held);
+    result.details["emptied_files"] = as_json(selection.emptied);
     result.details["waits"] = !selection.unfinished.empty();
   }
   return result;

@@ -7,7 +7,7 @@
 
 namespace sluice::app {
 
-// Loads files into a SQL table, which gets all rows or none.
+// Loads files into a SQL table, which gets all rows or none. The load of one of several tables leaves the publication to its parent.
 [[nodiscard]] std::unique_ptr<Publication> make_staged_table(CopyState& state);
 
 }  // namespace sluice::app

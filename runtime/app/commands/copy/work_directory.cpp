@@ -99,6 +99,11 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .move = value_field(stored, "move")};
 }
 
+bool WorkDirectory::has_neighbour_attempt(const std::string& key) const {
+  std::error_code ignored;
+  return fs::exists(path_.parent_path() / key / kAttemptFile, ignored);
+}
+
 Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
   const boost::json::object stored{{"run", attempt.run},
                                    {"slot", attempt.slot},
@@ -132,6 +137,16 @@ void WorkDirectory::remove_if_unused() const {
   if (is_removed_ || fs::exists(path_ / kAttemptFile, error) || error) return;
   fs::remove_all(path_, error);
   is_removed_ = true;
+}
+
+void WorkDirectory::remove_neighbour(const std::string& key, const std::string& run) const {
+  const fs::path path = path_.parent_path() / key;
+  const int lock = key.empty() ? -1 : ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+  if (lock < 0) return;
+  const WorkDirectory other(path, lock);
+  if (flock(lock, LOCK_EX | LOCK_NB) != 0) return;
+  const std::optional<CopyAttempt> found = other.attempt().value_or(std::nullopt);
+  if (!found || (found->run == run && other.discard_attempt())) other.remove_if_unused();
 }
 
 std::vector<std::string> WorkDirectory::remove_abandoned(const std::function<bool(const CopyAttempt&)>& is_superseded) const {

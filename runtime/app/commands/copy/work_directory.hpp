@@ -67,11 +67,15 @@ class WorkDirectory {
   // The same in each run of this copy, so that a standby's primary can be given a publication of that name.
   [[nodiscard]] std::string slot_name() const;
   [[nodiscard]] Result<std::optional<CopyAttempt>> attempt() const;
+  // Whether the copy with this key has an attempt.
+  [[nodiscard]] bool has_neighbour_attempt(const std::string& key) const;
   [[nodiscard]] Result<void> store(const CopyAttempt& attempt) const;
   // Deletes the attempt and then its log, so that a crash in between leaves nothing to resume.
   [[nodiscard]] Result<void> discard_attempt() const;
   // Deletes the directory, unless it has an attempt.
   void remove_if_unused() const;
+  // Deletes the directory of the copy with this key, unless it is in use or has the attempt of another run.
+  void remove_neighbour(const std::string& key, const std::string& run) const;
   // Deletes the idle directories of other loads that are superseded or over a week old. Returns their `run`s.
   [[nodiscard]] std::vector<std::string> remove_abandoned(const std::function<bool(const CopyAttempt&)>& is_superseded) const;
 
