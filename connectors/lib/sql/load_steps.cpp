@@ -23,7 +23,7 @@ constexpr const char* kLoadRefusedCode = "load.refused";
 void write_loaded_column(const LoadedTable::Column& column, JsonWriter& json) {
   json.begin_object().key("name").string(column.name).key("type").string(format_type(column.type)).key("native").string(column.native);
   json.key("required").boolean(column.required).key("generated").boolean(column.generated).key("widens").boolean(column.widens);
-  json.end_object();
+  json.key("is_untyped").boolean(column.is_untyped).end_object();
 }
 
 std::string loaded_table_json(const LoadedTable& table) {
@@ -32,7 +32,7 @@ std::string loaded_table_json(const LoadedTable& table) {
   json.begin_object().key("name").string(table.name).key("exists").boolean(table.exists).key("has_rows");
   table.has_rows ? json.boolean(*table.has_rows) : json.null();
   json.key("is_ours").boolean(table.is_ours).key("may_hide_references").boolean(table.may_hide_references);
-  json.key("key").strings(table.key).key("columns").begin_array();
+  json.key("neighbours").strings(table.neighbours).key("key").strings(table.key).key("columns").begin_array();
   for (const LoadedTable::Column& column : table.columns) write_loaded_column(column, json);
   json.end_array().key("known");
   if (table.known) {
@@ -148,6 +148,11 @@ std::optional<std::string> act_on_load(LoadSteps& steps, const LoadSettings& loa
   json.begin_object();
   if (step == "begin") {
     json.key("direct").boolean(!steps.begin(request["has_siblings"].as_bool().value_or(false)));
+  } else if (step == "inspect_untyped") {
+    std::vector<std::string> columns;
+    for (const JsonValue name : request["columns"]) columns.emplace_back(name.text());
+    const UntypedColumns found = steps.inspect_untyped(compare::text_argument(request["table"], "table"), columns);
+    json.key("may_alter").boolean(found.may_alter).key("kept").strings(found.kept);
   } else if (step == "status") {
     json.key("state").string(load_state_name(steps.status(request["token"].text())));
   } else if (step == "publish") {

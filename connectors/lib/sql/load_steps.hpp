@@ -14,6 +14,7 @@
 #include "connectors/lib/sql/file_ledger.hpp"
 #include "connectors/lib/sql/load_group.hpp"
 #include "connectors/lib/sql/load_settings.hpp"
+#include "connectors/lib/sql/untyped_columns.hpp"
 
 namespace sluice::sql {
 
@@ -27,7 +28,8 @@ struct LoadedTable {
     std::string native = {};
     bool required = false;
     bool generated = false;
-    bool widens = false;  // Sluice chose its type
+    bool widens = false;      // Sluice chose its type
+    bool is_untyped = false;  // see untyped_columns.hpp
   };
 
   std::string name = {};
@@ -38,6 +40,7 @@ struct LoadedTable {
   std::vector<std::string> key = {};
   std::vector<Column> columns = {};
   std::optional<FileLedger::Known> known = FileLedger::Known();  // nothing if the user may not use the ledger
+  std::vector<std::string> neighbours = {};                      // with `lists_others`, all tables of its schema
 };
 
 enum class LoadState : std::uint8_t { kNone, kStaged, kPublished, kUnknown };
@@ -56,6 +59,8 @@ class LoadSteps {
 
   // `is_named` says that the user has given the table's name.
   [[nodiscard]] virtual LoadedTable describe(bool is_named) = 0;
+  // The names are unquoted, as describe() has returned them.
+  [[nodiscard]] virtual UntypedColumns inspect_untyped(const std::string& table, const std::vector<std::string>& columns) = 0;
   // Drops abandoned staging tables, and creates this load's. Returns false if the load must be direct instead.
   // With `has_siblings`, it leaves the check of foreign keys to publish().
   [[nodiscard]] virtual bool begin(bool has_siblings) = 0;

@@ -14,8 +14,10 @@
 namespace sluice::sql {
 
 LoadedTable ServerLoad::describe(bool is_named) {
-  LoadedTable table = read(matching_table_name(table_names(), target_, is_named));
-  if (table.exists) table.has_rows = has_rows(table.name);
+  std::vector<std::string> names = table_names();
+  LoadedTable table = read(matching_table_name(names, target_, is_named));
+  if (load_.ledger.lists_others) table.neighbours = std::move(names);
+  if (table.exists && load_.ledger.source.empty()) table.has_rows = has_rows(table.name);
   if (load_.ledger.entries_max == 0) return table;
   const LedgerAccess access = open_ledger(/*creates=*/load_.ledger.is_required);
   if (access == LedgerAccess::kUsable) table.known = ledger(table.name).export_entries(load_.ledger);
@@ -63,16 +65,18 @@ ServerLoad::Plan ServerLoad::plan_for(const LoadedTable& table) const {
     Planned& column = plan.emplace_back(planned(table, column_name(table, wanted.name), wanted.type));
     column.is_key = std::ranges::count(load_.key, wanted.name) > 0;
     if (!column.existing) {
+      column.is_untyped = wanted.type.kind == TypeKind::kUnknown;
       if (wanted.is_new) continue;
       refuse_load(fmt::format("table {} has lost its column {} during the load", target_, wanted.name), "Run the command again.");
     }
     const Type& present = column.existing->type;
-    if (wanted.retype) {
+    column.settles = wanted.is_new && column.existing->is_untyped && wanted.type.kind != TypeKind::kUnknown;
+    if (wanted.retype || column.settles) {
       column.new_type = wanted.type;
     } else if (column.existing->widens && values::is_number_kind(present.kind) && present.kind != TypeKind::kDouble) {
       column.new_type = values::common_type(present, wanted.type);
     }
-    if (column.new_type == present) column.new_type.reset();
+    if (column.new_type == present && !column.settles) column.new_type.reset();
   }
   // An upsert must clear the original of a value that it replaces.
   for (std::size_t i = 0; i < load_.columns.size(); ++i) {

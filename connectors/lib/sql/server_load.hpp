@@ -26,6 +26,8 @@ class ServerLoad : public LoadSteps {
     std::optional<LoadedTable::Column> existing = {};
     std::optional<Type> new_type = {};  // if the column is added or altered
     bool is_key = false;
+    bool is_untyped = false;  // it is added without values
+    bool settles = false;     // it is untyped so far, and `new_type` is its first type
   };
   using Plan = std::vector<Planned>;
   // What publish() has read under the target's lock.

@@ -35,6 +35,16 @@ ColumnAttributes attributes_of(const Table& table, const Table::Definition& colu
                                 {.name = column.column.quoted, .type = column.type, .leaves_key = is_staged});
 }
 
+std::string untyped_attribute() {
+  return fmt::format(" COMMENT '{}'", sql::kUntypedComment);
+}
+
+// A user who has given the column another type or further attributes has made it theirs.
+bool is_untyped_column(const Table::Definition& column, const std::string& attributes) {
+  const bool is_text = column.column.is_key ? column.type.base == "varchar" : column.type.name == "longtext";
+  return is_text && attributes == untyped_attribute();
+}
+
 }  // namespace
 
 TableLoad::TableLoad(Connection& sql, const Settings& settings, ChangeWriter& writer, std::string_view connector)
@@ -82,7 +92,8 @@ LoadedTable TableLoad::read(const std::string& table) {
                                                                          .native = each.type.name,
                                                                          .required = !each.nullable && !is_filled && !each.column.generated,
                                                                          .generated = each.column.generated,
-                                                                         .widens = each.column.chosen.has_value()};
+                                                                         .widens = each.column.chosen.has_value(),
+                                                                         .is_untyped = is_untyped_column(each, attributes)};
     if (each.column.is_key) described.key.push_back(each.column.name);
   }
   described.is_ours = found.create_statement().find(fmt::format("COMMENT='{}'", own_comment(described))) != std::string::npos;
@@ -136,12 +147,14 @@ std::vector<std::string> TableLoad::new_definitions(const LoadedTable& table, co
   for (std::size_t i = 0; i < plan.size(); ++i) {
     if (!plan[i].new_type) {
       definitions[i].clear();
+    } else if (plan[i].is_untyped) {
+      definitions[i] += untyped_attribute();
     } else if (plan[i].existing) {
       // MODIFY drops what it does not repeat. The last COMMENT counts.
       const Table found(sql_, target());
       const Table::Definition& old = *found.definition(plan[i].name);
       const std::size_t comment = std::min(definitions[i].find(" COMMENT '", plan[i].quoted.size()), definitions[i].size());
-      if (comment == definitions[i].size() && old.column.chosen) definitions[i] += " COMMENT ''";
+      if (comment == definitions[i].size() && (old.column.chosen || plan[i].settles)) definitions[i] += " COMMENT ''";
       if (old.type.name != "json") definitions[i].insert(comment, (old.nullable ? "" : " NOT NULL") + attributes_of(found, old).others);
     }
   }
@@ -231,8 +244,29 @@ void TableLoad::alter(const std::string& name, const LoadedTable& table, const P
     if (plan[i].new_type) sql::append_item(clauses, (plan[i].existing ? "MODIFY COLUMN " : "ADD COLUMN ") + definitions[i]);
   }
   if (clauses.empty()) return;
+  for (const Planned& column : plan) {
+    if (!column.settles || column.new_type.value_or(Type()).kind == TypeKind::kString) continue;
+    sql::ValueSearch{ledger(name).select, quote_name(name), '`'}.check_empty(column.name);
+    sql_.query(fmt::format("UPDATE {0} SET {1} = NULL WHERE length({1}) = 0", quote_name(name), column.quoted));
+  }
   sql_.query(fmt::format("ALTER TABLE {} {}", quote_name(name), clauses));
   if (table.is_ours) mark_as_ours(name);
+}
+
+sql::UntypedColumns TableLoad::inspect_untyped(const std::string& table, const std::vector<std::string>& columns) {
+  try {
+    // The server checks the privileges before it misses the column.
+    sql_.query(fmt::format("ALTER TABLE {} ALTER COLUMN {} DROP DEFAULT", quote_name(table), quote_name(staging())));
+  } catch (const mysql::ServerError& error) {
+    if (is_passing_fault(error)) throw;
+    if (error.number() != ER_BAD_FIELD_ERROR) return {};
+  }
+  try {
+    return {.may_alter = true, .kept = sql::ValueSearch{ledger(table).select, quote_name(table), '`'}.filled(columns)};
+  } catch (const mysql::ServerError& error) {
+    if (!is_denial(error)) throw;
+    return {};
+  }
 }
 
 void TableLoad::mark_as_ours(const std::string& name) {

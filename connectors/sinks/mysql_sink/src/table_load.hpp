@@ -19,6 +19,7 @@ class TableLoad final : public sql::ServerLoad {
   // See sibling().
   TableLoad(const TableLoad& first, const sql::SiblingLoad& other);
 
+  [[nodiscard]] sql::UntypedColumns inspect_untyped(const std::string& table, const std::vector<std::string>& columns) override;
   [[nodiscard]] bool begin(bool has_siblings) override;
   [[nodiscard]] sql::LoadState status(std::string_view token) override;
   // One transaction fills the tables that stay in place, and then one RENAME publishes the others.

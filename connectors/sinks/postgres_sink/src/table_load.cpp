@@ -21,7 +21,7 @@ using sql::LoadedTable, sql::LoadMode, sql::LoadState;
 
 constexpr const char* kLoadedColumns = R"(
     SELECT attname, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '',
-      col_description(attrelid, attnum), base.type, base.modifier, typoutput::text = 'array_out'
+      col_description(attrelid, attnum), base.type, base.modifier, typoutput::text = 'array_out', atthasdef
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, LATERAL (
       WITH RECURSIVE chain(type, modifier, depth) AS (
         SELECT atttypid, atttypmod, 0
@@ -111,7 +111,8 @@ LoadedTable TableLoad::read(const std::string& table, bool with_key) {
                                  .native = rows.text(i, 1),
                                  .required = rows.flag(i, 2),
                                  .generated = rows.flag(i, 3),
-                                 .widens = chosen.has_value()});
+                                 .widens = chosen.has_value(),
+                                 .is_untyped = rows.view(i, 4) == sql::kUntypedComment && rows.view(i, 1) == "text" && !rows.flag(i, 8)});
   }
   described.is_ours = found.view(0, 1) == own_comment(described);
   return described;
@@ -164,9 +165,9 @@ std::string TableLoad::type_note(const std::string& table, const Planned& column
   const Type& element = is_native_ && type.kind == TypeKind::kList ? type.children.at(0) : type;
   const bool has_comment = !is_list_of_json(type) && sql::has_type_comment(element.kind, is_native_) &&
                            column_type_for(type, /*has_database_text=*/false, is_native_).type != oid::kText;
-  if (!has_comment && (!column.existing || !column.existing->widens)) return "";
-  return fmt::format("COMMENT ON COLUMN {}.{} IS {};", qualified(table), column.quoted,
-                     string_literal(has_comment ? sql::type_comment(type) : ""));
+  const std::string comment = has_comment ? sql::type_comment(type) : std::string(column.is_untyped ? sql::kUntypedComment : "");
+  if (comment.empty() && !column.settles && (!column.existing || !column.existing->widens)) return "";
+  return fmt::format("COMMENT ON COLUMN {}.{} IS {};", qualified(table), column.quoted, string_literal(comment));
 }
 
 void TableLoad::mark_as_ours(const LoadedTable& table) {
@@ -178,7 +179,7 @@ std::string TableLoad::staged_columns(const Plan& plan) {
   std::vector<std::shared_ptr<const Rows>> attributes;
   for (const Planned& column : plan) {
     if (column.new_type && !is_list_of_json(*column.new_type)) expect_type_name(*column.new_type);
-    const bool inherits = column.existing && !(column.new_type && load().retype);
+    const bool inherits = column.existing && !column.settles && !(column.new_type && load().retype);
     attributes.push_back(inherits ? sql_.later(kStagedAttributes, {qualified(target()), column.name}) : nullptr);
   }
   // A BEFORE INSERT trigger may correct a row.

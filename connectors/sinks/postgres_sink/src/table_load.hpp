@@ -20,6 +20,7 @@ class TableLoad final : public sql::ServerLoad {
   TableLoad(Connection& sql, const sql::LoadSettings& load, const std::string& schema, const std::string& table, std::string_view connector,
             bool is_native);
 
+  [[nodiscard]] sql::UntypedColumns inspect_untyped(const std::string& table, const std::vector<std::string>& columns) override;
   [[nodiscard]] bool begin(bool has_siblings) override;
   [[nodiscard]] sql::LoadState status(std::string_view token) override;
   void publish(sql::LoadGroup& group) override;
@@ -86,6 +87,8 @@ class TableLoad final : public sql::ServerLoad {
   // Creates and alters the target as the load needs.
   void prepare_target();
   void alter_column(const Planned& column, const Type& type);
+  // Gives an untyped column its first type.
+  void settle_column(const Planned& column, const Type& type);
   // Removes the staged rows that an upsert overwrites, and returns the statements that copy the others.
   [[nodiscard]] std::vector<std::string> copying_statements();
   void copy_rows(const Loads& cycle);

@@ -164,12 +164,46 @@ void TableLoad::alter_column(const Planned& column, const Type& type) {
     const DependentViews views = DependentViews::of(sql_, table, column.name);
     if (!views.are_replaceable)
       sql::refuse_load(fmt::format("column {} needs the type {}, but is used by {}", column.name, type_name(type), views.names));
-    sql_.query(fmt::format("{0}ALTER TABLE {1} ALTER {2} TYPE {3} USING {2}::text::{3}; {4}", views.drop, table, column.quoted,
-                           type_name(type), views.create));
+    sql_.query(fmt::format("{0}ALTER TABLE {1} ALTER {2} TYPE {3} USING {5}::text::{3}; {4}", views.drop, table, column.quoted,
+                           type_name(type), views.create, column.settles ? fmt::format("nullif({}, '')", column.quoted) : column.quoted));
   } else {
     sql_.query(fmt::format("ALTER TABLE {} ADD {} {}", table, column.quoted, type_name(type)));
   }
   if (const std::string note = type_note(target(), column, type); !note.empty()) sql_.query(note);
+}
+
+sql::UntypedColumns TableLoad::inspect_untyped(const std::string& table, const std::vector<std::string>& columns) {
+  if (!holds(table, "relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE')")) return {};
+  std::vector<std::string> kept = sql::ValueSearch{ledger(table).select, qualified(table)}.filled(columns);
+  const Rows used = sql_.query(R"(
+      SELECT attname, false FROM pg_attribute JOIN pg_constraint ON contype IN ('c', 'f')
+        AND ((conrelid = attrelid AND attnum = ANY (conkey)) OR (confrelid = attrelid AND attnum = ANY (confkey)))
+      WHERE attrelid = $1::regclass
+      UNION SELECT attname, true FROM pg_attribute JOIN pg_depend ON refobjid = attrelid AND refobjsubid = attnum
+      WHERE attrelid = $1::regclass AND classid = 'pg_rewrite'::regclass)",
+                               {qualified(table)});
+  for (int i = 0; i < used.size(); ++i) {
+    const std::string name = used.text(i, 0);
+    if (std::ranges::count(columns, name) == 0) continue;
+    if (!used.flag(i, 1) || !DependentViews::of(sql_, qualified(table), name).are_replaceable) kept.push_back(name);
+  }
+  return {.may_alter = true, .kept = std::move(kept)};
+}
+
+void TableLoad::settle_column(const Planned& column, const Type& type) {
+  const std::string table = qualified(target());
+  if (type_name(type) == "text") {
+    sql_.query(type_note(target(), column, type));
+    return;
+  }
+  sql_.query("LOCK " + table);
+  sql::ValueSearch{ledger(target()).select, table}.check_empty(column.name);
+  try {
+    alter_column(column, type);
+  } catch (const SqlError& error) {
+    if (is_passing_fault(error)) throw;
+    sql::refuse_first_type(column.name, error.what());
+  }
 }
 
 void TableLoad::prepare_target() {
@@ -182,8 +216,8 @@ void TableLoad::prepare_target() {
   if (!table.exists) sql_.query(fmt::format("CREATE TABLE {} ()", qualified(target())));
   bool is_altered = false;
   for (const Planned& column : opened_.plan) {
-    if (!column.new_type || (column.existing && column.existing->native == type_name(*column.new_type))) continue;
-    alter_column(column, *column.new_type);
+    if (!column.new_type || (column.existing && !column.settles && column.existing->native == type_name(*column.new_type))) continue;
+    column.settles ? settle_column(column, *column.new_type) : alter_column(column, *column.new_type);
     is_altered = true;
   }
   if (!table.exists && !load().key.empty())

@@ -81,8 +81,10 @@ sql::LoadedTable Load::describe(bool is_named) {
                                  .native = column.declared,
                                  .required = column.not_null && column.default_sql.empty() && !is_rowid && !column.generated,
                                  .generated = column.generated,
-                                 .widens = table.is_ours});
+                                 .widens = table.is_ours,
+                                 .is_untyped = table.is_ours && column.declared.empty()});
   }
+  if (load_.ledger.lists_others) described.neighbours = table_names();
   if (load_.ledger.entries_max > 0 && target_.inspect(sql::kLedgerTable)) described.known = ledger(table.name).export_entries(load_.ledger);
   return described;
 }
@@ -94,6 +96,10 @@ sql::TableRelations Load::relations(bool is_named) {
   target_.run("SELECT `table` FROM pragma_foreign_key_list(?)", {name},
               [&](sqlite3_stmt* row) { found.parents.push_back(sql::lower_case(text_of(row, 0))); });
   return found;
+}
+
+sql::UntypedColumns Load::inspect_untyped(const std::string& table, const std::vector<std::string>& columns) {
+  return {.may_alter = true, .kept = sql::ValueSearch{ledger(table).select, quote(table)}.filled(columns)};
 }
 
 sql::FileLedger Load::ledger(const std::string& table) {
@@ -134,7 +140,8 @@ void Load::record_files(const Definition& table) {
 }
 
 bool Load::chooses_type(const Definition& table, const sql::LoadColumn& column) const {
-  return table.find(column.name) == nullptr || (column.retype && table.is_ours);
+  const Column* const existing = table.find(column.name);
+  return existing == nullptr || (table.is_ours && (column.retype || (column.is_new && existing->declared.empty())));
 }
 
 Definition Load::staging_definition(const Definition& table) const {
@@ -267,8 +274,12 @@ void Load::adapt_columns(Definition& table, const Definition& staged) {
       add_column(target_, table, column);
     } else if (existing->declared != column.declared) {
       const bool widens = existing->declared == "INTEGER" && column.declared == "NUMERIC";
-      if (!table.is_ours || (!widens && !load_.retype))
+      const bool settles = existing->declared.empty();
+      if (!table.is_ours || column.declared.empty() || (!widens && !settles && !load_.retype))
         sql::refuse_load(fmt::format("the type of column {} has changed during the load", quote(column.name)), "Run the command again.");
+      if (settles) sql::ValueSearch{ledger(table_).select, quote(table_)}.check_empty(column.name);
+      if (settles && column.declared != "TEXT")
+        target_.run(fmt::format("UPDATE {0} SET {1} = NULL WHERE {1} = ''", quote(table_), quote(column.name)));
       existing->declared = column.declared;
       is_retyped = true;
     }

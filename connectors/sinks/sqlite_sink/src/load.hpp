@@ -20,6 +20,7 @@ class Load final : public sql::LoadSteps {
       : target_(target), load_(other.load), table_(other.table), connector_(other.connector) {}
 
   [[nodiscard]] sql::LoadedTable describe(bool is_named) override;
+  [[nodiscard]] sql::UntypedColumns inspect_untyped(const std::string& table, const std::vector<std::string>& columns) override;
   [[nodiscard]] bool begin(bool has_siblings) override;
   [[nodiscard]] sql::LoadState status(std::string_view token) override;
   void publish(sql::LoadGroup& group) override;

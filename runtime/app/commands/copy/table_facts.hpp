@@ -17,11 +17,12 @@ struct ColumnFacts {
   std::string native{};
   bool required = false;
   bool generated = false;
-  bool widens = false;  // Sluice chose the type
+  bool widens = false;      // Sluice chose the type
+  bool is_untyped = false;  // Sluice created it without values
 
   bool operator==(const ColumnFacts&) const = default;
 };
-BOOST_DESCRIBE_STRUCT(ColumnFacts, (), (name, type, native, required, generated, widens))
+BOOST_DESCRIBE_STRUCT(ColumnFacts, (), (name, type, native, required, generated, widens, is_untyped))
 
 struct LedgerFacts {
   std::uint64_t files = 0;
@@ -38,7 +39,8 @@ struct TableFacts {
   bool may_hide_references = false;
   std::vector<std::string> key{};
   std::vector<ColumnFacts> columns{};
-  std::optional<LedgerFacts> known{};  // empty if the user may not use the ledger
+  std::optional<LedgerFacts> known{};     // empty if the user may not use the ledger
+  std::vector<std::string> neighbours{};  // all tables of its schema, if the command has asked for the files of other tables
 
   [[nodiscard]] bool is_sql() const { return exists.has_value(); }
   [[nodiscard]] bool is_present() const { return exists.value_or(false); }
@@ -51,6 +53,6 @@ struct TableFacts {
     return names;
   }
 };
-BOOST_DESCRIBE_STRUCT(TableFacts, (), (name, exists, has_rows, is_ours, may_hide_references, key, columns, known))
+BOOST_DESCRIBE_STRUCT(TableFacts, (), (name, exists, has_rows, is_ours, may_hide_references, key, columns, known, neighbours))
 
 }  // namespace sluice::app
