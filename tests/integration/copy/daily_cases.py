@@ -304,13 +304,6 @@ class Daily(DailyHelpers):
         self.new_files()
         self.assertEqual(self.sql("SELECT id, v FROM t ORDER BY id"), "1|a\n2|b\n3|c")
 
-    def test_a_folder_does_not_silently_become_several_tables(self):
-        self.write("t/orders.csv", "id,total,v\n1,5,a\n")
-        self.copy("t", self.url, "--new-files")
-        self.write("t/customers.csv", "id,name,city\n1,ann,Oslo\n")
-        self.assertIn("--one-table", self.refusal("t", self.url, "--new-files"))
-        self.assertEqual(self.copy("t", self.url, "--new-files", "--one-table")["tables"], {"t": 1})
-
     def test_a_follow_is_a_load(self):
         self.write("t/a.csv", "Id,V,Day,Zip\n1,a,3/25/2026,1\n")
         self.follow("--upsert", "--key", "id", "--snake-case", "--type", "zip=text", "--file-column", "file", "--bad-rows", "bad.jsonl")

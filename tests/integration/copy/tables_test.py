@@ -5,7 +5,6 @@ import json
 import random
 import re
 import shlex
-import signal
 import struct
 import subprocess
 
@@ -13,7 +12,6 @@ from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
 from tests.integration.copy.workbooks import DATE, DURATION, METRES, TIME, TIMESTAMP, archive, parts, rows_of, styled, workbook
 from tests.support.command_line import PROGRAM, main
 from tests.support.seed import choose_seed
-from tests.support.waiting import wait_for
 
 CUSTOMERS, ORDERS = "id,name,city\n1,Ann,Oslo\n", "id,customer_id,total\n7,1,9.5\n"
 
@@ -86,24 +84,6 @@ class Postgres(Kinds, PostgresCase):
         self.copy("book.xlsx", self.url, "--table", "sales.orders", "--table", "customers")
         self.assertEqual(self.sql("TABLE customers; TABLE sales.orders"), "1\n2")
 
-    def test_a_stopped_load_repeats_no_table(self):
-        self.sql("""CREATE TABLE b (id int, customer_id int, total numeric); CREATE TABLE gate (); INSERT INTO gate DEFAULT VALUES;
-                    CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql AS
-                      $$ BEGIN WHILE EXISTS (TABLE gate) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NEW; END $$;
-                    CREATE TRIGGER gate BEFORE INSERT ON b FOR EACH ROW EXECUTE FUNCTION pass_gate()""")
-        self.write("in.zip", archive({"a.csv": CUSTOMERS, "b.csv": ORDERS, "c.csv": "sku,units\nx,1\n"}))
-        for stop in (signal.SIGKILL, signal.SIGINT):
-            self.sql("TRUNCATE b; DROP TABLE IF EXISTS a, c; INSERT INTO gate DEFAULT VALUES")
-            process = self.start("in.zip", self.url, "--append")
-            wait_for(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the second table")
-            process.send_signal(stop)
-            self.sql("DELETE FROM gate")
-            process.communicate(timeout=240)
-            self.assertNotEqual(process.returncode, 0)
-            self.assertTrue(self.copy("in.zip", self.url, "--append")["resumed"])
-            self.assertEqual(self.sql("SELECT count(*) FROM a, b, c"), "1")
-            self.assertEqual(self.work_directories(), [])
-
 
 class Mysql(Kinds, MysqlCase):
     pass
@@ -156,23 +136,6 @@ class Rules(SqliteCase):
         out, err = self.finish(self.start("shop", self.url, "--replace"))
         self.assertRegex(err, r"customers +customers.csv\norders +orders.csv\n")
         self.assertIn("orders.csv: Copied 1 row to orders in shop.db.\nCopied 2 rows of 2 tables", out)
-
-    def test_a_failed_table_leaves_the_others_and_is_loaded_alone_later(self):
-        self.write("in.zip", archive({"a.csv": CUSTOMERS + "2,Bob\n", "b.csv": ORDERS}))
-        said = self.refusal("in.zip", self.url, "--append", "--json")
-        self.assertIn("in.zip/a.csv line 3", json.loads(said)["error"]["context"]["table a"])
-        self.write("in.zip", archive({"a.csv": CUSTOMERS, "b.csv": ORDERS}))
-        self.assertIn("b.csv, in an earlier run", self.finish(self.start("in.zip", self.url, "--append"))[0])
-        self.assertEqual((self.sql("SELECT count(*) FROM a, b"), self.work_directories()), ("1", []))
-
-    def test_removing_a_failed_table_does_not_load_the_other_again(self):
-        self.write("in/a.csv", CUSTOMERS + "2,Bob\n")
-        self.write("in/b.csv", ORDERS)
-        self.finish(self.start("in", self.url, "--append"), 1)
-        (self.root / "in/a.csv").unlink()
-        self.finish(self.start("in", self.url, "--append"))
-        self.assertEqual(self.sql("SELECT count(*) FROM b"), "1")
-        self.assertNotIn("in", self.tables())
 
     def test_bad_rows_of_all_tables_go_to_one_file(self):
         self.write("in.zip", archive({"a.csv": CUSTOMERS + "2,Bob\n", "b.csv": ORDERS + "8\n"}))

@@ -131,6 +131,7 @@ NewRows copy_new_rows(const SurveyInput& input, const FileMatch& match, bool may
   has_quote = false;
   read_content(input, rows.digest.size(), write);
   SurveyInput copied = input_of_copy(copy, input.shown, size);
+  copied.is_csv = input.is_csv;
   copied.is_continuation = match.grown.has_value();
   if (may_grow && size > header.size()) copied.size = end_of_complete_rows(copied, rules, has_quote);
   rows.has_rest = copied.size < size;

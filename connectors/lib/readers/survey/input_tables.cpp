@@ -20,6 +20,7 @@ namespace sluice::readers {
 namespace {
 
 constexpr std::size_t kInputTablesMax = 1000;
+constexpr std::uint64_t kLoneHeaderBytesMax = 64 << 10;
 constexpr std::size_t kDateDigitsMin = 6;
 constexpr std::string_view kNameSeparators = " _-.";
 constexpr auto kDataExtensions =
@@ -72,6 +73,8 @@ struct Candidate {
   std::vector<std::string> columns = {};  // those names, comparable and sorted
   bool has_header = true;
   bool is_named_sheet = false;
+  char delimiter = '\0';   // if its rows are CSV
+  bool is_csv = false;     // only the files beside it show that
   std::string stray = {};  // why it is no table
 };
 
@@ -81,7 +84,8 @@ Candidate make_candidate(const SurveyInput& input) {
   const std::string name = without_directory(file.path);
   const bool is_named_sheet = input.sheet && !input.is_only_sheet;
   file.extension = input.sheet ? ".xlsx" : name.find(".log") != std::string::npos ? ".log" : format_extension(name);
-  file.stem = is_named_sheet ? name : without_extensions(name);
+  // Text that is named .xls keeps the table that it had before such workbooks could be read.
+  file.stem = is_named_sheet || file.extension == ".xls" ? name : without_extensions(name);
   file.is_named_sheet = is_named_sheet;
   if (is_named_sheet) file.part = "sheet " + folded_name(name);
   return file;
@@ -96,6 +100,15 @@ bool is_document(const Candidate& file) {
          (std::ranges::count(kDocumentExtensions, file.extension) > 0 || std::ranges::count(kDocumentNames, letters_of(file.stem)) > 0);
 }
 
+void set_columns(Candidate& file, std::vector<std::string> names) {
+  file.names = std::move(names);
+  for (std::string name : file.names) {
+    std::erase_if(name, [](char c) { return !is_name_letter(c) && !is_ascii_digit(c); });
+    file.columns.push_back(folded_name(std::move(name)));
+  }
+  std::ranges::sort(file.columns);
+}
+
 // The load reports a file whose start is unclear or malformed.
 void sample_columns(Candidate& file, const Options& options) {
   const SurveyRules rules{.options = options, .keeps_bad_rows = true, .expected = {}, .reads_sample = true};
@@ -105,6 +118,7 @@ void sample_columns(Candidate& file, const Options& options) {
     for (FileSurvey survey(*file.input, rules, columns); !result;) result = survey.step();
     if (!result->is_tabular) file.stray = "it is not a table";
     file.has_header = result->has_header;
+    if (result->is_tabular && result->layout.format == FileFormat::kCsv) file.delimiter = result->layout.csv.delimiter;
   } catch (const Problem&) {
     return;
   } catch (const std::system_error&) {
@@ -116,12 +130,30 @@ void sample_columns(Candidate& file, const Options& options) {
     if (is_binary && !has_data_extension(file)) file.stray = error.what();
     return;
   }
-  file.names = columns.names;
-  for (std::string name : file.names) {
-    std::erase_if(name, [](char c) { return !is_name_letter(c) && !is_ascii_digit(c); });
-    file.columns.push_back(folded_name(std::move(name)));
+  set_columns(file, std::move(columns.names));
+}
+
+// A header alone, or one above a few rows of text, shows no format. The file is CSV if it reads like siblings with these delimiters.
+void take_format_of_siblings(Candidate& file, Options options, const std::set<char>& delimiters) {
+  options.format = FileFormat::kCsv;
+  const SurveyRules rules{
+      .options = options, .keeps_bad_rows = true, .expected = {}, .reads_sample = file.input->size > kLoneHeaderBytesMax};
+  SurveyedColumns columns;
+  std::optional<SurveyedFile> result;
+  try {
+    for (FileSurvey survey(*file.input, rules, columns); !result;) result = survey.step();
+  } catch (const Problem&) {
+    return;
+  } catch (const std::runtime_error&) {
+    return;
   }
-  std::ranges::sort(file.columns);
+  if (!result->is_tabular || !result->has_header || columns.names.empty()) return;
+  const bool is_split = columns.names.size() > 1 && delimiters.contains(result->layout.csv.delimiter);
+  const bool has_no_rows = !rules.reads_sample && result->rows == 0;
+  // Prose has commas too.
+  const auto is_word = [](const std::string& name) { return name.find_first_of(" .!?:") == std::string::npos; };
+  file.is_csv = std::ranges::all_of(columns.names, is_word) ? is_split || has_no_rows : is_split && has_no_rows;
+  if (file.is_csv) set_columns(file, std::move(columns.names));
 }
 
 // s3_sink names a file TOPIC-PARTITION-HASH-FIRST-LAST, and gives each table a directory. Every copy of files has the topic `records`.
@@ -159,15 +191,19 @@ void sample_files(std::vector<Candidate>& files, const Options& options, bool me
 
 // Text without columns is the input itself if there is no table. Beside tables of its own kind, it may be a short one, which must not be
 // lost.
-void keep_doubtful_files(std::vector<Candidate>& files) {
-  std::set<std::string> extensions;
+void keep_doubtful_files(std::vector<Candidate>& files, const Options& options) {
+  std::map<std::string, std::set<char>> delimiters;  // of the tables, by their extensions
   for (const Candidate& file : files) {
-    if (file.stray.empty()) extensions.insert(file.extension);
+    if (!file.stray.empty()) continue;
+    std::set<char>& known = delimiters[file.extension];
+    if (file.delimiter != '\0') known.insert(file.delimiter);
   }
   const bool has_data = !std::ranges::all_of(files, is_document);
   for (Candidate& file : files) {
-    if (!file.input->unreadable.empty() || (has_data && is_document(file))) continue;
-    if (extensions.empty() || extensions.contains(file.extension)) file.stray.clear();
+    if (file.stray.empty() || !file.input->unreadable.empty() || (has_data && is_document(file))) continue;
+    const auto siblings = delimiters.find(file.extension);
+    if (delimiters.empty() || siblings != delimiters.end()) file.stray.clear();
+    if (siblings != delimiters.end() && !siblings->second.empty()) take_format_of_siblings(file, options, siblings->second);
   }
 }
 
@@ -320,20 +356,36 @@ void write_table(const FileGroup& group, const std::string& name, std::size_t ro
     json.begin_object().key("path").raw(json_quoted(encoded_path(input.path))).key("name").raw(json_quoted(input.shown));
     json.key("shown").raw(json_quoted(input.shown.substr(root_size))).key("size").number(input.size);
     json.key("is_unpacked").boolean(input.is_unpacked);
+    if (file->is_csv) json.key("is_csv").boolean(true);
     if (input.sheet) json.key("sheet").raw(input.sheet->to_json());
     json.end_object();
   }
   json.end_array().end_object();
 }
 
+// A file without bytes belongs to no group, but it may have had rows the day before.
+void write_empty_tables(std::vector<Candidate>& empty, const FileGroup& kept, JsonWriter& json) {
+  std::set<std::string> extensions;
+  for (const Candidate* const file : kept) extensions.insert(file->extension);
+  json.key("empty").begin_array();
+  for (Candidate& file : empty) {
+    if (is_document(file) || (!has_data_extension(file) && !extensions.contains(file.extension))) continue;
+    file.label = file.stem;
+    const std::string directory = directory_part(file.path);
+    write_table({&file}, table_name_of({&file}, directory), directory.size(), json);
+  }
+  json.end_array();
+}
+
 }  // namespace
 
 std::string list_tables(const std::vector<SurveyInput>& inputs, const Options& options, bool merges) {
-  std::vector<Candidate> files(inputs.size());
-  std::ranges::transform(inputs, files.begin(), make_candidate);
+  std::vector<Candidate> files;
+  std::vector<Candidate> empty;
+  for (const SurveyInput& input : inputs) (input.size == 0 && input.unreadable.empty() ? empty : files).push_back(make_candidate(input));
   mark_exports(files);
   sample_files(files, options, merges);
-  keep_doubtful_files(files);
+  keep_doubtful_files(files, options);
   const std::size_t shown_from = common_directory(files, /*with_strays=*/true).size();
   const std::string root = common_directory(files, /*with_strays=*/false);
   FileGroup kept;
@@ -357,7 +409,9 @@ std::string list_tables(const std::vector<SurveyInput>& inputs, const Options& o
     check_no_copies(group);
     write_table(group, merges ? "" : table_name_of(group, root), shown_from, json);
   }
-  json.end_array().key("skipped").raw(skipped).end_object();
+  json.end_array();
+  write_empty_tables(empty, kept, json);
+  json.key("skipped").raw(skipped).end_object();
   return out;
 }
 

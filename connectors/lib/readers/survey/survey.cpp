@@ -218,6 +218,7 @@ class TableSurvey {
     if (verdict.tie) json.key("tie").raw(verdict.tie->to_json(verdict.tie_file));
     if (verdict.has_text) json.key("has_text").boolean(true);
     if (verdict.is_missing) json.key("is_missing").boolean(true);
+    if (verdict.is_empty) json.key("is_empty").boolean(true);
     if (verdict.is_null) json.key("is_null").boolean(true);
     if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json.key("has_nanoseconds").boolean(true);
     if (sheet.has_long_number) json.key("has_long_numbers").boolean(true);
@@ -269,7 +270,12 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   const JsonValue given = document.parse(arguments);
   SurveyRules rules{options, given["bad_rows"].as_bool() == true || options.csv.keep_bad_rows, {}};
   for (const JsonValue name : given["expected"]) rules.expected.emplace_back(name.text());
-  std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); });
+  const bool lists_tables = given["lists_tables"].as_bool() == true;
+  if (!lists_tables) std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); });
+  for (SurveyInput& input : inputs) {
+    const InputList::Entry* const entry = options.list != nullptr ? options.list->find(input.path) : nullptr;
+    input.is_csv = entry != nullptr && entry->is_csv;
+  }
   if (given["skips_unfinished"].as_bool() == true) std::erase_if(inputs, has_no_row_yet);
   // The sheets of a workbook keep their order.
   std::ranges::sort(inputs, {}, [](const SurveyInput& input) {
@@ -277,7 +283,7 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
     return std::pair(input.sheet_number > 0 ? shown.substr(0, shown.rfind('/')) : shown, input.sheet_number);
   });
   if (given["lists_versions"].as_bool() == true) return list_versions(inputs);
-  if (given["lists_tables"].as_bool() == true) {
+  if (lists_tables) {
     try {
       return list_tables(inputs, options, given["merges"].as_bool() == true);
     } catch (const Problem& problem) {

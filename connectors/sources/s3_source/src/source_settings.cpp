@@ -78,7 +78,8 @@ readers::Options SourceSettings::reader_options() const {
           .array_field = array_field,
           .detects_tables = detect_tables,
           .allows_binary = format == ObjectFormat::kRaw,
-          .has_line_setting = false};
+          .has_line_setting = false,
+          .list = list};
 }
 
 Format SourceSettings::line_format() const {

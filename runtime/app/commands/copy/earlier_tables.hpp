@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Gives the tables of an input the names that earlier loads have used.
+// Gives the tables of an input the names that earlier loads have used. See docs/internals/copy.md.
 #pragma once
 
 #include <vector>
@@ -9,10 +9,17 @@
 
 namespace sluice::app {
 
-// A directory has one table or several, depending on today's files, but a load that skips files must use the tables of its earlier ones.
-// Gives a table its earlier name if further files have shortened it, or if its files have moved.
-// Returns whether the only one of `tables` is named after its files instead of the directory. Fails if the directory's has become several.
+// An input with one table gives it its own name, and an input with several names them after their members. When members come and go,
+// this renames, merges or divides `tables`, so that their rows go where earlier loads have put them. It fails if it cannot tell where.
+// A replace gains those of `empty`, the files without bytes, whose tables it must empty. `skipped` gains the tables that stay unchanged.
+// Returns whether the only one of `tables` is named after its files instead of the input.
 [[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
-                                               std::vector<InputTable>& tables);
+                                               std::vector<InputTable>& tables, std::vector<InputTable> empty,
+                                               std::vector<SkippedFile>& skipped);
+
+// For a --table that selects none of several `tables`: the one that this table has been loaded from, before its workbook or archive gained
+// the others. The result has that one with the user's name, or is empty.
+[[nodiscard]] Result<std::vector<InputTable>> find_earlier_member(const Console& console, const CopyJob& job, const WorkDirectory& work,
+                                                                  const std::vector<InputTable>& tables);
 
 }  // namespace sluice::app

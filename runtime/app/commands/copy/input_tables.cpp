@@ -159,7 +159,12 @@ Result<void> check_destinations_differ(const CopyJob& job, const std::vector<Inp
 class InputChoice {
  public:
   InputChoice(const Console& console, CopyJob& job, const WorkDirectory& work, InputListing listing)
-      : console_(console), job_(job), work_(work), all_(std::move(listing.tables)), report_{.skipped = std::move(listing.skipped)} {
+      : console_(console),
+        job_(job),
+        work_(work),
+        all_(std::move(listing.tables)),
+        empty_(std::move(listing.empty)),
+        report_{.skipped = std::move(listing.skipped)} {
     const std::vector<InputTable> named = take_named_tables(all_);
     name_input_tables(job_, all_);
     all_.insert(all_.begin(), named.begin(), named.end());
@@ -173,19 +178,26 @@ class InputChoice {
 
   Result<InputTables> choose() && {
     SLUICE_TRY(std::vector<InputTable> chosen, selected());
+    if (chosen.empty() && !is_named_by_sheets_) {
+      SLUICE_TRY(chosen, find_earlier_member(console_, job_, work_, visible_));
+    }
     const bool is_selected = !chosen.empty();
     if (!is_selected) {
       SLUICE_TRY(chosen, unselected());
     }
     for (const InputTable& table : all_) {
-      const auto is_same = [&](const InputTable& other) { return other.files.front().path == table.files.front().path; };
+      const auto is_same = [&](const InputTable& other) {
+        return std::ranges::count(other.files, table.files.front().path, &InputFile::path) > 0;
+      };
       if (is_selected ? std::ranges::any_of(chosen, is_same) : !table.is_hidden) continue;
       const char* const reason = is_selected ? "--table does not select it" : "the sheet is hidden, and --table does not select it";
       for (const InputFile& file : table.files) report_.skipped.push_back({file.shown, reason});
     }
     if (chosen.empty() && !report_.skipped.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
-    SLUICE_TRY(const bool keeps_name, is_named_by_sheets_ ? Result<bool>(false) : keeps_earlier_table(console_, job_, work_, chosen));
+    SLUICE_TRY(const bool keeps_name, is_named_by_sheets_
+                                          ? Result<bool>(false)
+                                          : keeps_earlier_table(console_, job_, work_, chosen, std::move(empty_), report_.skipped));
     if (selects_files(job_.options)) add_cells_below(chosen, report_.skipped);
     // After a partial failure, the user may have removed all tables but one, which has been loaded under its own name.
     std::error_code ignored;
@@ -271,7 +283,7 @@ class InputChoice {
       table.is_named_by_file = false;
     }
     if (!job_.options.one_table) set_table_of_sheets(table, job_.schema.empty() ? job_.table : job_.schema + '.' + job_.table);
-    if (is_selected || !report_.skipped.empty() || has_unpacked_files(table)) {
+    if (is_selected || !report_.skipped.empty() || has_unpacked_files(table) || std::ranges::any_of(table.files, &InputFile::is_csv)) {
       SLUICE_CHECK(files::write_atomically(work_.path() / kInputListFile, json::serialize(as_json(table)), 0600));
       read_only_table(job_, table, work_.path() / kInputListFile);
     }
@@ -291,6 +303,7 @@ class InputChoice {
   CopyJob& job_;
   const WorkDirectory& work_;
   std::vector<InputTable> all_;
+  std::vector<InputTable> empty_;
   std::vector<InputTable> visible_;
   InputReport report_;
   bool has_named_tables_ = false;    // by --sheet

@@ -106,8 +106,9 @@ bool holds_kind(TypeKind declared, TypeKind surveyed) {
 
 class LoadPlanner {
  public:
-  LoadPlanner(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination)
-      : options_(options), survey_(std::move(survey)), table_(table), destination_(destination) {}
+  LoadPlanner(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination,
+              const UntypedInspector& inspect)
+      : options_(options), survey_(std::move(survey)), table_(table), destination_(destination), inspect_(inspect) {}
 
   Result<LoadPlan> plan() {
     if (survey_.problem) return fail(survey_failure(options_, *survey_.problem));
@@ -117,6 +118,7 @@ class LoadPlanner {
     const std::vector<SurveyedColumn> unloaded = take_originals(survey_.columns, table_);
     SLUICE_CHECK(match_columns());
     SLUICE_CHECK(read_requested_types());
+    SLUICE_CHECK(settle_untyped_columns());
     for (Column& column : columns_) SLUICE_CHECK(choose_type(column));
     SLUICE_TRY(const std::vector<std::string> key, choose_key());
     leave_out_null_fields(key);
@@ -136,8 +138,8 @@ class LoadPlanner {
       read.emplace_back(source_column(column));
       if (!column.is_loaded()) continue;
       loaded.emplace_back(json::object{{"name", column.name},
-                                       {"type", column.sent_type()},
-                                       {"is_new", column.existing == nullptr},
+                                       {"type", is_untyped(column) ? "auto" : column.sent_type()},
+                                       {"is_new", column.is_first_typed()},
                                        {"retype", column.is_retyped},
                                        {"is_inferred", inferred_part(column.type) == inferred_part(column.surveyed->type)}});
       if (is_interval(*column.surveyed, column.type)) loaded.back().as_object()["is_interval"] = true;
@@ -165,10 +167,13 @@ class LoadPlanner {
     bool is_requested = false;  // `type` comes from --type
     bool is_retyped = false;
     bool is_left_out = false;
+    bool settles = false;     // the table's column is untyped so far, and gets `type`
+    bool stays_text = false;  // it is untyped, but cannot get the type of the input's values
 
     [[nodiscard]] bool is_generated() const { return existing != nullptr && existing->generated; }
     [[nodiscard]] bool is_loaded() const { return !is_generated() && !is_left_out; }
-    [[nodiscard]] bool keeps_type() const { return existing != nullptr && !is_retyped; }
+    [[nodiscard]] bool keeps_type() const { return existing != nullptr && !is_retyped && !settles; }
+    [[nodiscard]] bool is_first_typed() const { return existing == nullptr || settles; }
     [[nodiscard]] json::value loaded_name() const { return is_loaded() ? json::value(name) : json::value(); }
     [[nodiscard]] std::string shown_type() const {
       return keeps_type() && !existing->native.empty() ? existing->native : is_interval(*surveyed, type) ? "interval" : type;
@@ -199,9 +204,10 @@ class LoadPlanner {
     SLUICE_TRY(const auto matches, match_column_names(names, unfilled));
     for (std::size_t i = 0; i < sources.size(); ++i) {
       const std::optional<std::size_t> match = matches[i];
-      choose_duration_type(survey_.columns[i], match ? &table_.columns[*match] : nullptr, destination_);
+      const ColumnFacts* const existing = match ? &table_.columns[*match] : nullptr;
+      choose_duration_type(survey_.columns[i], existing != nullptr && !existing->is_untyped ? existing : nullptr, destination_);
       columns_.push_back({.surveyed = &survey_.columns[i],
-                          .existing = match ? &table_.columns[*match] : nullptr,
+                          .existing = existing,
                           .source = sources[i],
                           .name = match ? std::exchange(unfilled[*match], {}) : names[i],
                           .type = survey_.columns[i].type});
@@ -235,7 +241,37 @@ class LoadPlanner {
                                                     sources.empty() ? "no columns" : fmt::format("only {}", fmt::join(sources, ", "))));
   }
 
+  // A file without bytes has no columns for the options to name.
+  [[nodiscard]] bool is_without_bytes() const { return columns_.empty() && survey_.rows == 0; }
+
+  // Whether the sink creates the column without choosing its type.
+  [[nodiscard]] bool is_untyped(const Column& column) const {
+    return table_.is_sql() && column.existing == nullptr && column.surveyed->is_empty && !column.is_requested;
+  }
+
+  // An untyped column counts as a new one, unless another writer has filled it or this user cannot alter it.
+  Result<void> settle_untyped_columns() {
+    std::vector<Column*> due;
+    std::vector<std::string> changing;
+    for (Column& column : columns_) {
+      if (column.existing == nullptr || !column.existing->is_untyped || (column.surveyed->is_empty && !column.is_requested)) continue;
+      due.push_back(&column);
+      if (column.type != column.existing->type) changing.push_back(column.name);
+    }
+    if (due.empty() || !inspect_) return {};
+    SLUICE_TRY(const UntypedFacts found, inspect_(changing));
+    for (Column* const column : due) {
+      column->settles = found.may_alter && std::ranges::count(found.kept, column->name) == 0;
+      // A SQLite column without a type stores any value.
+      if (column->settles || column->is_requested || column->existing->native.empty()) continue;
+      column->stays_text = std::exchange(column->type, "string") != "string";
+      column->settles = found.may_alter;
+    }
+    return {};
+  }
+
   Result<void> read_requested_types() {
+    if (is_without_bytes()) return {};
     for (const std::string& assignment : options_.types) {
       const std::size_t equals = assignment.rfind('=');
       if (equals == std::string::npos) return fail(Errc::kInvalidArgument, "write --type COLUMN=TYPE, such as --type zip=text");
@@ -250,7 +286,7 @@ class LoadPlanner {
   }
 
   Result<void> choose_type(Column& column) const {
-    if (column.existing != nullptr) SLUICE_CHECK(follow_table(column));
+    if (!column.is_first_typed()) SLUICE_CHECK(follow_table(column));
     const std::optional<SurveyProblem>& tie = column.surveyed->tie;
     if (!tie || column.is_generated() || plan_kind(column.type) == TypeKind::kString) return {};
     return fail(survey_failure(options_, *tie));
@@ -314,6 +350,7 @@ class LoadPlanner {
   }
 
   Result<std::vector<std::string>> choose_key() {
+    if (is_without_bytes()) return std::vector<std::string>();
     std::vector<std::string> names = options_.key;
     if (names.empty() && options_.upsert) names = table_.key;
     if (names.empty() && options_.upsert)
@@ -326,7 +363,7 @@ class LoadPlanner {
     return key;
   }
 
-  // As in a job, a field that is always null creates no column in a SQL table.
+  // As in a job, a JSON field that is always null creates no column in a SQL table.
   void leave_out_null_fields(const std::vector<std::string>& key) {
     const auto is_null = [](const Column& column) { return column.surveyed->is_null; };
     if (!table_.is_sql() || std::ranges::all_of(columns_, is_null)) return;
@@ -340,7 +377,7 @@ class LoadPlanner {
   json::array keep_nanoseconds(const std::vector<std::string>& key) {
     json::array originals;
     for (Column& column : columns_) {
-      if (column.existing != nullptr || column.is_requested || !column.surveyed->has_nanoseconds) continue;
+      if (!column.is_first_typed() || column.stays_text || column.is_requested || !column.surveyed->has_nanoseconds) continue;
       const std::string original = values::original_column(column.name);
       if (std::ranges::count(key, column.name) > 0 || std::ranges::count(columns_, original, &Column::name) > 0) {
         column.type = "string";
@@ -356,13 +393,17 @@ class LoadPlanner {
     if (column.is_generated()) return "not loaded, because the table computes it";
     const SurveyedColumn& surveyed = *column.surveyed;
     const bool is_text = plan_kind(column.type) == TypeKind::kString;
-    const bool is_inferred = (column.existing == nullptr || column.is_retyped) && !column.is_requested;
+    const bool is_inferred = !column.keeps_type() && !column.stays_text && !column.is_requested;
     std::vector<std::string> parts;
     if (surveyed.is_file) parts.emplace_back("the name of the row's file");
     if (column.name != column.source) parts.push_back(fmt::format("from \"{}\"", column.source));
     if (column.existing == nullptr && table_.is_present()) parts.emplace_back("a new column, which is added to the table");
     if (plan_kind(surveyed.type) == TypeKind::kTimestampTz && plan_kind(column.type) == TypeKind::kTimestamp)
       parts.emplace_back("the input's time zones are not stored");
+    if (is_untyped(column)) parts.emplace_back("no values yet, so a later load chooses its type");
+    if (column.settles && !column.stays_text) parts.emplace_back("had no values so far");
+    if (column.stays_text)
+      parts.emplace_back(column.settles ? "stays text, because it is in use" : "stays text, because this user may not alter the table");
     if (column.is_retyped) parts.push_back("was " + column.existing->native);
     if (!surveyed.guess.empty() && (!is_text || (is_inferred && !surveyed.forced_by))) parts.push_back(surveyed.guess);
     const SurveyedCell* const identifier =
@@ -400,14 +441,16 @@ class LoadPlanner {
   InputSurvey survey_;
   const TableFacts& table_;
   CopyAddress::Kind destination_;
+  const UntypedInspector& inspect_;
   std::vector<Column> columns_;
   std::vector<std::string> notes_;
 };
 
 }  // namespace
 
-Result<LoadPlan> plan_load(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination) {
-  return LoadPlanner(options, std::move(survey), table, destination).plan();
+Result<LoadPlan> plan_load(const CopyOptions& options, InputSurvey survey, const TableFacts& table, CopyAddress::Kind destination,
+                           const UntypedInspector& inspect) {
+  return LoadPlanner(options, std::move(survey), table, destination, inspect).plan();
 }
 
 }  // namespace sluice::app

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-// Decides which column of the table gets each column of the input, and with which type. It does no I/O.
+// Decides which column of the table gets each column of the input, and with which type. It does no I/O itself.
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -29,7 +30,17 @@ struct LoadPlan {
   std::optional<SelectedFiles> selection{};  // if the survey has listed the files
 };
 
+// The result of the sink's step `inspect_untyped`.
+struct UntypedFacts {
+  bool may_alter = false;
+  std::vector<std::string> kept{};  // these must stay text
+};
+BOOST_DESCRIBE_STRUCT(UntypedFacts, (), (may_alter, kept))
+
+// The planner calls it only if the input has values for columns that were created without any.
+using UntypedInspector = std::function<Result<UntypedFacts>(const std::vector<std::string>& columns)>;
+
 [[nodiscard]] Result<LoadPlan> plan_load(const CopyOptions& options, InputSurvey survey, const TableFacts& table,
-                                         CopyAddress::Kind destination);
+                                         CopyAddress::Kind destination, const UntypedInspector& inspect = {});
 
 }  // namespace sluice::app

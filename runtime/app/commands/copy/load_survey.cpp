@@ -10,6 +10,7 @@
 #include "runtime/app/commands/copy/load_files.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/app/commands/copy/untyped_inspector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
 
@@ -79,7 +80,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
     options.upsert = false;
   }
   SLUICE_CHECK(add_file_column(options.file_column, survey));
-  SLUICE_TRY(LoadPlan plan, plan_load(options, std::move(survey), table, job.destination.kind));
+  SLUICE_TRY(LoadPlan plan, plan_load(options, std::move(survey), table, job.destination.kind, untyped_inspector(endpoints, table)));
   if (plan.selection && plan.has_columns) {
     SLUICE_TRY(plan.source["inputs"], selected_inputs(work));
   }

@@ -47,12 +47,13 @@ struct SurveyedColumn {
   bool is_blank = false;  // a sheet's column with neither a name nor a value
   bool is_missing = false;
   bool is_null = false;
+  bool is_empty = false;
   bool is_file = false;       // the column of --file-column
   boost::json::object raw{};  // becomes the column of the source's plan
 };
 BOOST_DESCRIBE_STRUCT(SurveyedColumn, (),
                       (source, type, guess, forced_by, padded, code, tie, typed_by_option, has_text, has_nanoseconds, has_long_numbers,
-                       is_duration, is_blank, is_missing, is_null, is_file))
+                       is_duration, is_blank, is_missing, is_null, is_empty, is_file))
 
 struct SelectedFiles {
   std::uint64_t loaded = 0;
@@ -83,9 +84,10 @@ struct InputFile {
   std::string shown{};
   std::uint64_t size = 0;
   bool is_unpacked = false;
+  bool is_csv = false;  // only the files beside it show that
   boost::json::object raw{};
 };
-BOOST_DESCRIBE_STRUCT(InputFile, (), (path, name, shown, size, is_unpacked))
+BOOST_DESCRIBE_STRUCT(InputFile, (), (path, name, shown, size, is_unpacked, is_csv))
 
 // It is stored as the source's `list_file`. The command adds the members from `source_path` on.
 struct InputTable {
@@ -109,10 +111,11 @@ BOOST_DESCRIBE_STRUCT(SkippedFile, (), (shown, reason))
 // The result for the argument `lists_tables`.
 struct InputListing {
   std::vector<InputTable> tables{};
+  std::vector<InputTable> empty{};  // one for each file without bytes
   std::vector<SkippedFile> skipped{};
   std::string usage_problem{};
   std::optional<SurveyProblem> problem{};
 };
-BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, skipped, usage_problem, problem))
+BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, empty, skipped, usage_problem, problem))
 
 }  // namespace sluice::app
