@@ -77,7 +77,7 @@ set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 sluice_debian_package(daemon sluice net "connector runtime with its own durable log")
 sluice_debian_package(sdk sluice-sdk libdevel "headers, libraries and templates for building Sluice connectors")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "passwd, tzdata, libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
+set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "passwd, tzdata, libgsf-1-114, libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SUGGESTS "python3-pip")  # for sluice-librdkafka
 set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev (>= ${SLUICE_CURL_MINIMUM}), zlib1g-dev, libgtest-dev, libgmock-dev")
 set(CPACK_DEBIAN_SDK_PACKAGE_SUGGESTS "python3, iproute2")  # for share/sluice/blog/check_post.py

@@ -18,6 +18,8 @@ SYSTEM_FOLDER = Path("/usr/lib") / sysconfig.get_config_var("MULTIARCH")
 SYSTEM_LIBRARY = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so")
 # The archive has Confluent's current build. Debian's is for Kerberos; `sluice-librdkafka remove` selects it.
 RDKAFKA = "librdkafka.so.1"
+# file_source loads it with dlopen for an .xls workbook.
+GSF = "libgsf-1.so.114"
 # Loaded with dlopen, so ldd does not list them. paths.c names the folders.
 MODULES = {"mariadb": "libmariadb3/plugin/*.so", "openssl": "ossl-modules/legacy.so", "sasl": "sasl2/libgssapiv2.so"}
 
@@ -32,7 +34,7 @@ def needed_libraries(files: list[Path]) -> dict[str, Path]:
 
 def files_to_bundle(root: Path) -> dict[str, Path]:
     """Maps each name under LIBRARIES to the system's file."""
-    files = {f"debian/{RDKAFKA}": SYSTEM_FOLDER / RDKAFKA}
+    files = {f"debian/{RDKAFKA}": SYSTEM_FOLDER / RDKAFKA, GSF: SYSTEM_FOLDER / GSF}
     for folder, pattern in MODULES.items():
         modules = sorted(SYSTEM_FOLDER.glob(pattern))
         if not modules:

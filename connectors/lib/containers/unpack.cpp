@@ -9,6 +9,7 @@
 #include <set>
 
 #include "connectors/lib/containers/workbook.hpp"
+#include "connectors/lib/containers/xls_workbook.hpp"
 #include "connectors/lib/parquet/data_set.hpp"
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/plan/spellings.hpp"
@@ -20,11 +21,18 @@ namespace {
 // A workbook in an archive in an archive.
 constexpr int kContainerDepthMax = 3;
 constexpr std::size_t kExtensionBytesMax = 10;
+constexpr std::size_t kContainerHeadBytes = 4096;
 
-bool starts_like_zip(const std::string& path) {
-  std::string head(4, '\0');
-  std::ifstream(path, std::ios::binary).read(head.data(), std::ssize(head));
-  return head == "PK\x03\x04" || head == "PK\x05\x06" || head == "PK\x07\x08";
+enum class ContainerKind : std::uint8_t { kNone, kZip, kXls };
+
+// The content decides, because exports often have the wrong extension. `name` is the file's name for the user.
+ContainerKind kind_of_container(const std::string& path, const std::string& name) {
+  std::string head(kContainerHeadBytes, '\0');
+  head.resize(static_cast<std::size_t>(std::ifstream(path, std::ios::binary).read(head.data(), std::ssize(head)).gcount()));
+  if (head.starts_with("PK\x03\x04") || head.starts_with("PK\x05\x06") || head.starts_with("PK\x07\x08")) return ContainerKind::kZip;
+  if (starts_like_xls(head)) return ContainerKind::kXls;
+  if (readers::format_extension(name).starts_with(".xls")) check_no_disguised_markup(head);
+  return ContainerKind::kNone;
 }
 
 // Office keeps such a file beside each open document.
@@ -64,19 +72,23 @@ class Unpacker {
  public:
   Unpacker(Workspace space, std::vector<readers::SurveyInput>& inputs) : space_(std::move(space)), inputs_(inputs) {}
 
-  void add_container(const std::string& path, const std::string& shown, int depth) {
+  void add_container(ContainerKind kind, const std::string& path, const std::string& shown, int depth) {
+    if (kind == ContainerKind::kXls) return unpack_xls(path, shown, space_, inputs_);
+    if (depth > kContainerDepthMax)
+      throw ContainerError(fmt::format("its archives are nested more than {} deep", kContainerDepthMax), "Unpack it, and copy the files.");
     ZipArchive archive(path, space_);
     const std::string main_part = find_main_part(archive);
     const std::string name = readers::folded_name(readers::without_directory(main_part));
     const bool is_open_document = archive.find("mimetype") != nullptr && archive.find("content.xml") != nullptr;
     const std::string extension = readers::format_extension(shown);
     if (name.ends_with(".bin") || extension == ".ods")
-      throw ContainerError(fmt::format("{} is not an .xlsx workbook", readers::without_directory(shown)), "Save it as .xlsx or CSV first.");
+      throw ContainerError(fmt::format("{} is not an .xlsx or .xls workbook", readers::without_directory(shown)),
+                           "Save it as .xlsx or CSV first.");
     if (name.starts_with("workbook") || (!name.empty() && extension.starts_with(".xl")))
       return unpack_workbook(archive, main_part, shown, space_, inputs_);
     if (extension.starts_with(".xl"))
       throw ContainerError(fmt::format("{} lacks the parts of a workbook", readers::without_directory(shown)));
-    if (!name.empty() || is_open_document) return add_unreadable(shown, "it is an office document, but not an .xlsx workbook");
+    if (!name.empty() || is_open_document) return add_unreadable(shown, "it is an office document, but not a workbook");
     check_no_logged_table(archive);
     std::set<std::string> names;
     for (const ZipArchive::Member& member : archive.members()) {
@@ -92,16 +104,13 @@ class Unpacker {
 
   void add_member(ZipArchive& archive, const ZipArchive::Member& member, const std::string& shown, int depth) {
     if (member.is_link) return add_unreadable(shown, "it is a symbolic link");
-    if (readers::format_extension(member.name) == ".xls")
-      throw ContainerError(fmt::format("{} is not an .xlsx workbook", member.name), "Unpack it, and save it as .xlsx or CSV.");
     UnpackedFile file(space_, shown);
     archive.read(member, [&](std::string_view chunk) { file.append(chunk); });
     readers::SurveyInput input = file.finish(safe_extension(member.name));
-    if (!starts_like_zip(input.path)) return inputs_.push_back(std::move(input));
-    if (depth == kContainerDepthMax)
-      throw ContainerError(fmt::format("its archives are nested more than {} deep", kContainerDepthMax), "Unpack it, and copy the files.");
     try {
-      add_container(input.path, shown, depth + 1);
+      const ContainerKind kind = kind_of_container(input.path, member.name);
+      if (kind == ContainerKind::kNone) return inputs_.push_back(std::move(input));
+      add_container(kind, input.path, shown, depth + 1);
     } catch (const ContainerError& error) {
       throw ContainerError(fmt::format("{}: {}", member.name, error.what()), error.hint());
     }
@@ -119,12 +128,13 @@ bool unpack(const std::string& path, const std::string& directory, std::vector<r
     inputs.push_back({.shown = path, .unreadable = "it is Excel's lock file"});
     return true;
   }
-  if (!starts_like_zip(path)) return false;
+  const ContainerKind kind = kind_of_container(path, path);
+  if (kind == ContainerKind::kNone) return false;
   std::error_code reported_later;
   const ExpansionLimit limit(std::filesystem::file_size(path, reported_later));
   std::filesystem::create_directory(directory, reported_later);
   const auto before = std::ssize(inputs);
-  Unpacker({directory, stop, limit, limit, choices}, inputs).add_container(path, path, 1);
+  Unpacker({directory, stop, limit, limit, choices}, inputs).add_container(kind, path, path, 1);
   const auto is_empty = [](const readers::SurveyInput& input) { return input.size == 0 && input.unreadable.empty(); };
   if (std::all_of(inputs.begin() + before, inputs.end(), is_empty)) inputs.push_back({.shown = path, .unreadable = "it is empty"});
   return true;

@@ -31,7 +31,7 @@ struct Sample {
 }
 
 [[nodiscard]] inline bool is_workbook_extension(std::string_view extension) {
-  return extension == ".xlsx" || extension == ".xlsm";
+  return extension == ".xlsx" || extension == ".xlsm" || extension == ".xls";
 }
 
 [[nodiscard]] bool is_json_object(std::string_view head, std::string_view encoding);

@@ -131,7 +131,7 @@ void Reader::choose(bool idle, bool complete) {
   const Kind configured = configured_kind(options_);
   Kind kind = known_kind(options_, start_);
   if (kind == Kind::kUnknown) {
-    if (is_workbook_extension(extension_) && head_.starts_with("PK\x03\x04"))
+    if (is_workbook_extension(extension_) && (head_.starts_with("PK\x03\x04") || head_.starts_with("\xD0\xCF\x11\xE0")))
       throw ReadError(ReadError::Cause::kBinary, "it is a workbook, which `sluice copy` reads from a local file");
     const std::string_view extension = options_.format == FileFormat::kAuto ? extension_ : std::string_view();
     const bool overlong = head_.size() > options_.lines.max_line_bytes;

@@ -78,10 +78,7 @@ class Inputs(CopyCase):
             self.copy(name, SHOP, "--replace")
         self.assertEqual(len(self.tables()), len(names) + 2)
 
-    def test_an_old_workbook_is_refused_by_content(self):
-        for name in ("book.xls", "book.csv"):
-            self.write(name, b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1")
-            self.assertIn("save it as .xlsx or CSV", self.refusal(name, SHOP))
+    def test_a_workbook_is_no_destination(self):
         self.assertIn("--spreadsheet", self.refusal(SHOP, "out.xlsx", code=2))
 
     def test_a_dry_run_shows_the_plan_that_the_load_follows(self):

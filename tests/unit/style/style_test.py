@@ -118,7 +118,7 @@ INCLUDES.update({
 })
 ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
 DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/modules/kafka_backend/store/rdkafka", "tests/abi",
-               "runtime/transform/jq_worker")
+               "runtime/transform/jq_worker", "connectors/lib/containers")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
 # Inside core/, system calls on files live in core/storage alone.

@@ -17,7 +17,6 @@
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
-#include "runtime/app/commands/copy/table_name.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -48,22 +47,16 @@ void add_matching_files(const std::string& pattern, std::vector<std::string>& fi
   }
 }
 
-bool has_workbook_name(const std::string& path) {
-  const std::string extension = name_in_lower_case(fs::path(path).extension());
-  return extension.starts_with(".xls") || extension == ".ods";
-}
-
 // Why a file that users often mistake for CSV cannot be read, or "".
 std::string_view unsupported_content(const std::string& file) {
   std::string head(2048, '\0');
   std::ifstream(file, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
-  // Other documents of Office, and Thumbs.db, have this signature too.
-  if (head.starts_with("\xD0\xCF\x11\xE0") && (has_workbook_name(file) || without_data_extension(file) != file))
-    return "it is an old .xls workbook, or has a password; save it as .xlsx or CSV, without a password";
   if (file.ends_with(".xz") || file.ends_with(".bz2")) return "only gzip and zstd are supported; decompress it first";
   head.erase(0, head.find_first_not_of(" \t\r\n"));
   const bool is_page = head.starts_with("<!DOCTYPE html") || head.starts_with("<!doctype html") || head.starts_with("<html");
-  return is_page && !file.ends_with(".html") && !file.ends_with(".htm") ? "it is a web page; download the raw file instead" : "";
+  // The source has better advice for a page that is named like a workbook.
+  const bool is_expected = file.ends_with(".html") || file.ends_with(".htm") || has_excel_name(file);
+  return is_page && !is_expected ? "it is a web page; download the raw file instead" : "";
 }
 
 Result<std::string> describe_input_file(const std::string& file) {
@@ -112,15 +105,24 @@ std::string input_pattern(const std::string& path) {
   return pattern.ends_with("/**") ? pattern + "/*" : pattern;
 }
 
-bool is_zip_file(const std::string& file) {
-  std::string head(4, '\0');
+bool has_excel_name(const std::string& path) {
+  return name_in_lower_case(fs::path(path).extension()).starts_with(".xls");
+}
+
+bool is_container_file(const std::string& file) {
+  std::string head(8, '\0');
   std::ifstream(file, std::ios::binary).read(head.data(), std::ssize(head));
-  return head == "PK\x03\x04" || head == "PK\x05\x06" || head == "PK\x07\x08";
+  const std::string_view signature = std::string_view(head).substr(0, 4);
+  // The oldest workbooks start with a record of a few bytes, which announces a workbook or a sheet.
+  const bool is_bare_xls = head[0] == 9 && head[3] == 0 && (head[6] == 0x05 || head[6] == 0x10);
+  return signature == "PK\x03\x04" || signature == "PK\x05\x06" || signature == "PK\x07\x08" || signature == "\xD0\xCF\x11\xE0" ||
+         is_bare_xls;
 }
 
 Result<void> check_not_a_workbook(const std::string& destination) {
   std::error_code ignored;
-  if (!has_workbook_name(destination) || fs::is_directory(destination, ignored)) return {};
+  const bool is_workbook = has_excel_name(destination) || name_in_lower_case(fs::path(destination).extension()) == ".ods";
+  if (!is_workbook || fs::is_directory(destination, ignored)) return {};
   return fail(Errc::kInvalidArgument, "Excel and OpenDocument workbooks cannot be written; export to a .csv file with --spreadsheet");
 }
 

@@ -22,8 +22,10 @@ namespace sluice::app {
 // The same for a load that skips known files, so there may be none, or several generations of a log. Without `checks`, it does not fail.
 [[nodiscard]] Result<std::string> listing_digest(const std::vector<std::string>& paths, bool checks);
 
-// An Excel workbook is one too.
-[[nodiscard]] bool is_zip_file(const std::string& file);
+[[nodiscard]] bool has_excel_name(const std::string& path);
+
+// Whether the file starts like a ZIP archive or a workbook.
+[[nodiscard]] bool is_container_file(const std::string& file);
 
 // Refuses the name of an Excel or OpenDocument file as the destination, unless it is an existing directory.
 [[nodiscard]] Result<void> check_not_a_workbook(const std::string& destination);

@@ -317,7 +317,7 @@ bool may_hold_several_tables(const CopyJob& job) {
   if (!job.reads_files_once()) return false;
   if (is_pattern_or_list(job)) return true;
   if (job.paths.empty()) return without_data_extension(job.source.path) == job.source.path;
-  return !fs::is_regular_file(job.paths.front(), ignored) || is_zip_file(job.paths.front());
+  return !fs::is_regular_file(job.paths.front(), ignored) || has_excel_name(job.paths.front()) || is_container_file(job.paths.front());
 }
 
 Result<InputListing> list_input_tables(const Console& console, const CopyJob& job, const WorkDirectory& work) {

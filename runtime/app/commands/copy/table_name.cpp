@@ -10,6 +10,7 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
+#include "runtime/app/commands/copy/input_files.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -38,7 +39,13 @@ std::string default_table_name(const CopyAddress& source) {
   const std::size_t wildcard =
       source.is_spooled || (is_local && fs::exists(source.path, ignored)) ? std::string::npos : text.find_first_of(kCopyWildcards);
   if (source.is_plugin() && wildcard == std::string::npos) return text.contains(',') ? "" : fs::path(text).filename().string();
-  if (wildcard == std::string::npos) return without_input_extension(fs::path(source.path).filename().string());
+  if (wildcard == std::string::npos) {
+    const std::string name = fs::path(source.path).filename().string();
+    // Text that is named .xls keeps the table that it had before such workbooks could be read.
+    const bool is_text = name_in_lower_case(name).ends_with(".xls") && is_local && fs::is_regular_file(source.path, ignored) &&
+                         !is_container_file(source.path);
+    return is_text ? name : without_input_extension(name);
+  }
   const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
   return last == std::string::npos ? "" : without_data_extension(fs::path(text.substr(0, last + 1)).filename().string());
 }
@@ -65,7 +72,7 @@ std::string without_data_extension(std::string name) {
 }
 
 std::string without_input_extension(std::string name) {
-  return without_data_extension(without_extensions(std::move(name), {".zip", ".xlsx", ".xlsm"}));
+  return without_data_extension(without_extensions(std::move(name), {".zip", ".xlsx", ".xlsm", ".xls"}));
 }
 
 std::string input_table_name(std::string name, const CopyJob& job) {
