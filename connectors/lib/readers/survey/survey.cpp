@@ -14,6 +14,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/selection/file_selection.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
 #include "connectors/lib/readers/survey/input_tables.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
@@ -284,6 +285,8 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   });
   if (given["lists_versions"].as_bool() == true) return list_versions(inputs);
   if (lists_tables) {
+    // A folder that has only an upload today is empty, which is no error for these loads.
+    if (given["skips_unfinished"].as_bool() == true && std::ranges::all_of(inputs, is_skipped_upload)) inputs.clear();
     try {
       return list_tables(inputs, options, given["merges"].as_bool() == true);
     } catch (const Problem& problem) {

@@ -9,6 +9,7 @@
 #include "connectors/lib/containers/unpack.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
 #include "connectors/lib/readers/selection/file_selection.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 #include "file_source.hpp"
 
 namespace sluice::file_source {
@@ -79,6 +80,10 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
   const readers::InputList* const list = options.tail.scan.list.get();
   std::vector<readers::SurveyInput> inputs;
   for (const auto& [id, file] : listing.files) {
+    if (auto upload = list == nullptr ? readers::skipped_upload(file.path, options.paths) : std::nullopt) {
+      inputs.push_back(*std::move(upload));
+      continue;
+    }
     try {
       if (!directory.empty() && containers::unpack(file.path, directory, inputs, stop, &choices)) continue;
     } catch (const containers::ContainerError& error) {
