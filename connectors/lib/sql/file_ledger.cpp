@@ -12,6 +12,7 @@
 #include <sluice/json_document.hpp>
 #include <sluice/json_writer.hpp>
 
+#include "connectors/lib/sql/file_rows.hpp"
 #include "connectors/lib/sql/load_steps.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -27,7 +28,8 @@ struct LoadedFiles {
     const std::string path = load.directory + "/loaded-files.json";
     std::ostringstream text;
     if (!(text << std::ifstream(path).rdbuf())) refuse_load("cannot read " + path, "Run the command again.");
-    entries = document.parse(text.str())["entries"];
+    list = document.parse(text.str());
+    entries = list["entries"];
     for (const JsonValue entry : entries) {
       names.insert(entry["file_name"].text());
       digests.insert(entry["digest"].text());
@@ -36,6 +38,7 @@ struct LoadedFiles {
   }
 
   JsonDocument document;
+  JsonValue list;
   JsonValue entries;
   std::set<std::string_view> names;
   std::set<std::string_view> digests;
@@ -56,7 +59,7 @@ void write_ledger_rows(const FileLedger::Rows& rows, const std::string& path) {
   if (!(std::ofstream(path) << text << std::flush)) refuse_load("cannot write " + path);
 }
 
-// The table, path and details of each file of the SOURCE. They matter only while one of today's tables has no files.
+// The table and path of each file of the SOURCE. They matter only while one of today's tables has no files.
 FileLedger::Rows files_of_source(const FileLedger& ledger, const LedgerSettings& load, const std::string& of_source) {
   std::string is_any_new = "SELECT CASE";
   for (const std::string& table : load.source_tables) {
@@ -64,7 +67,7 @@ FileLedger::Rows files_of_source(const FileLedger& ledger, const LedgerSettings&
                               of_source);
   }
   if (!load.source_tables.empty() && ledger.select(is_any_new + " ELSE 0 END").at(0).at(0) == "0") return {};
-  return ledger.select(fmt::format("SELECT table_name, file_name, details FROM {} WHERE {}", ledger.name, of_source));
+  return ledger.select(fmt::format("SELECT table_name, file_name FROM {} WHERE {}", ledger.name, of_source));
 }
 
 }  // namespace
@@ -117,6 +120,8 @@ std::vector<std::string> FileLedger::statements(const LedgerSettings& load, bool
                     entry["bytes"].as_int64().value_or(0), entry["row_count"].as_int64().value_or(0), literal(entry["digest"].text()),
                     literal(entry["loaded_at"].text()), literal(details));
   }
+  // The ledger has shown that no other load has replaced these rows.
+  for (std::string& statement : delete_file_rows(*this, load, files.list)) changes.push_back(std::move(statement));
   return changes;
 }
 

@@ -38,7 +38,8 @@ struct FileLedger {
   };
   // Writes the newest entries into the load's directory, for the survey. With `load.source`, it counts at most one entry instead.
   [[nodiscard]] Known export_entries(const LedgerSettings& load) const;
-  // The statements that record the load's files. Run them in its transaction, while the target is locked against other loads.
+  // The statements that record the load's files, and delete the rows of those that have changed. Run them in its transaction before it
+  // adds rows, while the target is locked against other loads.
   // With `clears`, they delete all other entries. Throws if the load must not repeat a file that another load has recorded meanwhile.
   [[nodiscard]] std::vector<std::string> statements(const LedgerSettings& load, bool clears) const;
 };

@@ -56,6 +56,8 @@ LoadSettings load_settings_of(JsonValue root) {
     if (column["is_interval"].as_bool() == true) load.columns.back().type.notation = {.kind = Notation::Kind::kInterval};
   }
   if (load.mode == LoadMode::kUpsert && load.key.empty()) throw std::invalid_argument("an upsert needs `key`");
+  if (load.mode == LoadMode::kUpsert) load.ledger.upsert_key = load.key;
+  load.ledger.is_direct = load.direct;
   return load;
 }
 

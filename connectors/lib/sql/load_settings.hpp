@@ -40,6 +40,9 @@ struct LedgerSettings {
   std::string source = {};
   bool lists_others = false;                    // `describe` also lists the files of the SOURCE in all tables
   std::vector<std::string> source_tables = {};  // it lists none if each of these tables has one
+  // These repeat the load's own settings.
+  std::vector<std::string> upsert_key = {};  // empty in other modes
+  bool is_direct = false;
 };
 
 struct LoadSettings {

@@ -10,6 +10,7 @@ import shutil
 import signal
 import time
 
+from tests.integration.copy.daily_folder import ChangingFolder
 from tests.integration.copy.load_cases import LEDGER, LoadHelpers, avro_file
 from tests.integration.copy.workbooks import archive
 from tests.support.seed import choose_seed
@@ -141,7 +142,7 @@ class Daily(DailyHelpers):
         self.assertEqual(self.rows(), "1|a")
         self.assertEqual(self.new_files("--upsert", "--key", "id"), (2, 0))
         self.write("t/a.csv", "id,v\n1,a\n")
-        self.assertEqual(self.new_files("--upsert", "--key", "id"), (1, 1))
+        self.assertEqual(self.new_files("--upsert", "--key", "id"), (2, 0))
         self.write("t/a.csv", "id,v\n3,d\n")
         self.copy("t/a.csv", self.url, "--table", "t", "--append")
         self.assertEqual((self.new_files(), self.rows()), ((0, 2), "1|a\n2|c\n3|d"))
@@ -312,10 +313,11 @@ class Daily(DailyHelpers):
         self.arrives("1|b\n3|d")
         self.grow("t/a.csv", "4,e,4/1/2026,007\n5,f,too,many,cells\n")
         self.arrives("1|b\n3|d\n4|e")
-        self.assertIn("Stopped after 4 rows", self.stop())
+        self.assertIn("Stopped after 6 rows", self.stop())
         self.assertEqual(self.sql("SELECT day, zip, file FROM t ORDER BY id"), "2026-03-26|1|b.csv\n2026-03-27||b.csv\n2026-04-01|007|a.csv")
         self.assertRegex(self.bad_rows()[1]["error"], "/t/a.csv line 4")
-        self.assertEqual(len(self.bad_rows()), 2)
+        # The newer file is loaded again after the rows of the older one.
+        self.assertEqual(len(self.bad_rows()), 3)
 
     def test_a_follow_replaces_once(self):
         self.load("id,v\n9,old\n")
@@ -435,17 +437,55 @@ class DailyFaults(DailyHelpers):
             return any(member in (json.loads(path.read_text())["load"] or ()) for path in self.root.glob("state/sluice/copy/*/attempt.json"))
         return False
 
+    def kill_a_load(self, generator, *options, codes=(0,)):
+        mode = generator.choice([["--new-files"], ["--new-files", "--bad-rows", "bad.jsonl"], ["--follow"], ["--new-files", "--fresh"]])
+        member = generator.choice(["setting", "rows", "is_published"])
+        process = self.start("t", self.url, *options, *mode)
+        # A follow that has nothing to publish, or that has stopped at a file, reaches no such point.
+        limit = 4 if mode == ["--follow"] else 20
+        happens_within(lambda: process.poll() is not None or self.has_reached(member), limit, interval=0.002)
+        happens_within(lambda: process.poll() is not None, generator.uniform(0, 0.3 if member == "setting" else 0.05), 0.002)
+        process.kill()
+        self.assertIn(process.wait(), (*codes, -signal.SIGKILL), process.stderr.read())
+
+    def contents(self, table):
+        return sorted(self.sql(f"SELECT id, v FROM {table}").split())
+
+    def check_changing_files(self, *options):
+        """After each change and a killed load, the table equals a fresh load. Only without --file-column may the load stop instead."""
+        generator = random.Random(choose_seed())
+        folder = ChangingFolder(self.root / "t", generator)
+        upserts, may_stop = "--upsert" in options, "--file-column" not in options
+        self.new_files(*options)
+        for change in folder.changes():
+            before, expected = self.contents("t"), folder.rows(upserts)
+            stops = may_stop and change in ("edit", "empty", "finish_row")
+            if change != "cut_row":  # a follow leaves that row for later
+                self.kill_a_load(generator, "--table", "t", *options, codes=(1,) if stops else (0,))
+                self.assertIn(self.contents("t"), [before] if stops else [before, expected], change)
+            if stops:
+                self.assertRegex(self.refusal("t", self.url, "--table", "t", "--new-files"), "has (changed|grown) since.*--replace")
+                self.assertEqual(self.contents("t"), before, change)
+                self.copy("t", self.url, "--table", "t", "--replace")
+            self.new_files(*options)
+            self.sql("DROP TABLE IF EXISTS fresh")
+            self.copy("t", self.url, "--table", "fresh", *options)
+            self.assertEqual((self.contents("t"), self.contents("fresh")), (expected, expected), change)
+
+    def test_changing_files_replace_their_rows_across_kills(self):
+        self.check_changing_files("--file-column", "file")
+
+    def test_changing_files_are_upserted_in_order_across_kills(self):
+        self.check_changing_files("--file-column", "file", "--upsert", "--key", "id")
+
+    def test_changing_files_without_a_file_column_add_nothing_twice_across_kills(self):
+        self.check_changing_files()
+
     def test_daily_files_arrive_once_across_kills(self):
         generator, files = random.Random(choose_seed()), {}
         for day in range(self.DAYS):
             files |= self.write_day(generator, day)
-            options = generator.choice([["--new-files"], ["--new-files", "--bad-rows", "bad.jsonl"], ["--follow"], ["--new-files", "--fresh"]])
-            member = generator.choice(["setting", "rows", "is_published"])
-            process = self.start("t", self.url, "--file-column", "file", *options)
-            happens_within(lambda process=process, member=member: process.poll() is not None or self.has_reached(member), 20, interval=0.002)
-            happens_within(lambda process=process: process.poll() is not None, generator.uniform(0, 0.3 if member == "setting" else 0.05), 0.002)
-            process.kill()
-            self.assertIn(process.wait(), (0, -signal.SIGKILL), process.stderr.read())
+            self.kill_a_load(generator, "--file-column", "file")
             counts = self.counts()
             self.assertEqual(counts, {name: (files[name], files[name]) for name in counts})
             if generator.random() < 0.4 or day == self.DAYS - 1:

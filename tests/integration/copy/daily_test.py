@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs daily_cases.py on PostgreSQL, MariaDB and SQLite, with the cases that only one of them has."""
+"""Runs daily_cases.py and daily_changes.py on PostgreSQL, MariaDB and SQLite, with the cases that only one of them has."""
 from tests.integration.copy.daily_cases import Daily, DailyFaults, ServerDaily
+from tests.integration.copy.daily_changes import Changes, ServerChanges
 from tests.integration.copy.load_cases import LEDGER
 from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
 from tests.support.command_line import main
@@ -80,6 +81,38 @@ class Sqlite(Daily, SqliteCase):
         self.copy("t", "out.csv", "--file-column", "file")
         self.assertEqual((self.root / "out.csv").read_text().split(), ["id,v,file", "1,a,a.csv"])
         self.assertEqual(self.copy("t", self.url, "--follow", "--dry-run")["plan"]["rows"], 1)
+
+
+class PostgresChanges(ServerChanges, PostgresCase):
+    CASELESS = "text COLLATE caseless"
+
+    def setUp(self):
+        super().setUp()
+        self.sql("CREATE COLLATION caseless (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
+
+    def test_a_trigger_that_keeps_the_rows_stops_the_load(self):
+        self.write("t/a.csv", "id,v\n1,a\n")
+        self.labelled()
+        self.sql("""CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NULL; END $$;
+                    CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW EXECUTE FUNCTION keep()""")
+        self.write("t/a.csv", "id,v\n1,b\n")
+        self.assertIn("keeps the earlier rows of a.csv", self.stopped())
+
+    def test_a_deferred_key_lets_the_rows_come_back(self):
+        self.write("t/a.csv", "id,v\n1,a\n")
+        self.labelled("--key", "id")
+        self.sql("CREATE TABLE child (id bigint REFERENCES t INITIALLY DEFERRED); INSERT INTO child VALUES (1)")
+        self.write("t/a.csv", "id,v\n1,b\n")
+        self.labelled()
+        self.assertEqual(self.rows(), "1|b|a.csv")
+
+
+class MysqlChanges(ServerChanges, MysqlCase):
+    CASELESS = "varchar(99) COLLATE utf8mb4_general_ci"
+
+
+class SqliteChanges(Changes, SqliteCase):
+    CASELESS = "text COLLATE NOCASE"
 
 
 class PostgresFaults(DailyFaults, PostgresCase):

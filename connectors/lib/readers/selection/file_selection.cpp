@@ -20,6 +20,7 @@
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/selection/new_rows.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -49,6 +50,12 @@ void add_limited(std::vector<std::string>& texts, std::string text) {
   if (texts.size() < kSelectionNamesMax) texts.push_back(std::move(text));
 }
 
+// An editor renames the original to such a name, and then writes the corrected file. That is no rotation.
+bool is_editors_backup(const SurveyInput& input) {
+  const std::string& path = input.shown;
+  return !input.is_matched && (has_temporary_name(path) || path.ends_with('~') || path.ends_with(".bak") || path.ends_with(".orig"));
+}
+
 }  // namespace
 
 bool wants_rotated_files(std::string_view arguments) {
@@ -59,11 +66,17 @@ bool wants_rotated_files(std::string_view arguments) {
 
 std::string list_versions(const std::vector<SurveyInput>& inputs) {
   ContentDigest digest;
-  for (const SurveyInput& input : inputs) {
-    if (input.is_matched || unrotated_name(input.shown) != input.shown) digest.add(fmt::format("{} {}\n", input.shown, input.stamp));
-  }
   std::string out;
-  JsonWriter(out).begin_object().key("digest").string(fmt::format("{:016x}", digest.value())).end_object();
+  JsonWriter json(out);
+  json.begin_object().key("uploads").begin_array();
+  for (const SurveyInput& input : inputs) {
+    if (is_skipped_upload(input)) {
+      json.begin_object().key("file").raw(json_quoted(input.shown)).key("reason").string(input.unreadable).end_object();
+    } else if (input.is_matched || unrotated_name(input.shown) != input.shown) {
+      digest.add(fmt::format("{} {}\n", input.shown, input.stamp));
+    }
+  }
+  json.end_array().key("digest").string(fmt::format("{:016x}", digest.value())).end_object();
   return out;
 }
 
@@ -85,6 +98,8 @@ FileSelection::FileSelection(JsonValue arguments, const SurveyRules& rules)
             : arguments["mode"].text() == "new"    ? Mode::kNew
                                                    : Mode::kAll),
       upserts_(arguments["upserts"].as_bool() == true),
+      file_column_(arguments["file_column"].text()),
+      stored_column_(arguments["stored_column"].text()),
       directory_(arguments["directory"].text()),
       root_(arguments["root"].text()),
       origin_(arguments["origin"].text()),
@@ -97,22 +112,31 @@ bool FileSelection::attempt(File& file, const std::function<void()>& work) {
     work();
     return true;
   } catch (Problem& problem) {
-    if (problem.line > 0 && !file.copy.empty() && file.match.grown) problem.line += file.match.file->rows;
+    if (problem.line > 0 && !file.copy.empty() && file.continued() != nullptr) problem.line += file.match.file->rows;
     fault = problem.to_json(file.input.shown);
   } catch (const std::runtime_error& error) {
     fault = Problem(0, error.what()).to_json(file.input.shown);
   }
-  file.is_left_out = true;
-  if (mode_ != Mode::kFollow && problem_.empty()) problem_ = fault;
+  file.is_left_out = file.is_held = true;
+  if ((mode_ != Mode::kFollow || is_all_or_nothing_) && problem_.empty()) problem_ = fault;
   add_limited(held_, std::move(fault));
   held_logs_.insert(unrotated_name(file.path));
-  if (first_held_ == nullptr || &file < first_held_) first_held_ = &file;
+  first_held_ = std::min(first_held_, file.rank);
   return false;
+}
+
+void FileSelection::add_note(std::string text) {
+  add_limited(notes_, std::move(text));
+}
+
+void FileSelection::reload(File& file, std::string_view reason) {
+  file.is_reloaded = is_all_or_nothing_ = true;
+  add_note(fmt::format("{} is loaded again, because {}.", file.name, reason));
 }
 
 // The rows of an upsert must arrive in order. A held file may be a rotation whose entry another generation would replace.
 bool FileSelection::must_wait(const File& file) const {
-  return first_held_ != nullptr && ((upserts_ && first_held_ < &file) || held_logs_.contains(unrotated_name(file.path)));
+  return (upserts_ && first_held_ < file.rank) || held_logs_.contains(unrotated_name(file.path));
 }
 
 void FileSelection::match_by_path(File& file) {
@@ -172,23 +196,15 @@ void FileSelection::match_by_new_place(File& file) {
                      });
 }
 
-void FileSelection::note_change(const File& file) {
-  const KnownFile* const own = known_.at(file.path);
-  if (own == nullptr || own->is_claimed || own->rows == 0 || !file.input.is_matched) return;
-  if (mode_ == Mode::kNew && !upserts_) {
-    throw Problem(0, fmt::format("it has changed since it was loaded at {}. To update its rows, pass --upsert. To add all of them, load "
-                                 "this file alone with --append. To start over, pass --replace in place of --new-files",
-                                 own->loaded_at));
-  }
-  add_limited(notes_, fmt::format("{} has changed since it was loaded at {}, so all its rows are loaded.", file.name, own->loaded_at));
-}
-
 std::optional<SurveyInput> FileSelection::part_to_load(File& file) {
+  if (file.is_emptied) {
+    if (!file.earlier.empty()) file.loaded.emplace();
+    return std::nullopt;
+  }
   if (skips_known()) {
-    if (file.match.file == nullptr) note_change(file);
-    if (file.match.file != nullptr && !file.match.grown) return std::nullopt;
+    if (file.match.file != nullptr && !file.match.grown && !file.is_reloaded) return std::nullopt;
     // A header alone may have shown the wrong layout.
-    const FileMatch start = file.match.file != nullptr && file.match.file->rows > 0 ? file.match : FileMatch();
+    const FileMatch start = file.continued() != nullptr ? file.match : FileMatch();
     const bool may_grow =
         file.input.may_grow && file.input.may_grow() && !is_compressed(file.input) && content_at(file.input, 0, 4) != "PAR1";
     if (may_grow || start.grown) {
@@ -196,6 +212,8 @@ std::optional<SurveyInput> FileSelection::part_to_load(File& file) {
                                            without_directory(std::string(unrotated_name(file.input.name))));
       NewRows rows = copy_new_rows(file.input, start, may_grow, rules_, copy);
       file.has_rest = rows.has_rest;
+      if (!rows.input && is_all_or_nothing_ && (file.replaced_with != nullptr || file.is_reloaded))
+        throw Problem(0, "it is still being written, and other files must be loaded with it");
       if (!rows.input) return std::nullopt;
       file.copy = rows.input->name;
       file.loaded = KnownFile{.bytes = rows.digest.size(), .digest = rows.digest.value(), .checkpoint = rows.digest.previous()};
@@ -212,9 +230,15 @@ std::optional<SurveyInput> FileSelection::part_to_load(File& file) {
   return input;
 }
 
-std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, const std::stop_token& stop) {
+std::string FileSelection::name_below_root(const std::string& path) const {
+  return as_valid_name(path.starts_with(root_) ? path.substr(root_.size()) : without_directory(path));
+}
+
+void FileSelection::add_files(std::vector<SurveyInput> inputs, const std::stop_token& stop) {
   for (SurveyInput& input : inputs) {
-    std::string name = as_valid_name(input.shown.starts_with(root_) ? input.shown.substr(root_.size()) : without_directory(input.shown));
+    std::string name = name_below_root(input.shown);
+    if (is_skipped_upload(input)) add_limited(uploads_, name);
+    if (is_skipped_upload(input) || is_editors_backup(input)) continue;
     std::string path = as_valid_name(input.is_object() || input.is_unpacked ? input.shown : input.name);
     if (!origin_.empty()) path = input.is_unpacked ? fmt::format("{}/{}", origin_, name.substr(name.find('/') + 1)) : origin_;
     input.read = [stop, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
@@ -223,6 +247,7 @@ std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, 
     };
     files_.push_back({.input = std::move(input), .path = std::move(path), .name = std::move(name), .number = files_.size()});
   }
+  if (skips_known()) add_emptied_files();
   // The generations of a log come before the log itself. The sheets of a workbook keep their order.
   std::ranges::sort(files_, {}, [](const File& file) {
     const std::string_view shown = file.input.shown;
@@ -230,28 +255,59 @@ std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, 
     return std::tuple(log, log == shown, file.input.is_unpacked ? 0 : file.input.modified_us, file.number);
   });
   for (const File& file : files_) by_path_.emplace(file.path, &file);
-  for (File& file : files_) attempt(file, [&] { match_by_path(file); });
-  for (File& file : files_) {
-    if (file.match.file == nullptr && !file.is_left_out) attempt(file, [&] { match_by_content(file); });
+}
+
+void FileSelection::match_files() {
+  const auto pass = [&](void (FileSelection::*match)(File&), bool (*applies)(const SurveyInput&)) {
+    for (File& file : files_) {
+      if (file.is_unknown() && !file.is_emptied && applies(file.input)) attempt(file, [&] { (this->*match)(file); });
+    }
+  };
+  pass(&FileSelection::match_by_path, [](const SurveyInput&) { return true; });
+  pass(&FileSelection::match_by_content, [](const SurveyInput&) { return true; });
+  pass(&FileSelection::match_by_new_place, [](const SurveyInput& input) { return input.is_matched; });
+  pass(&FileSelection::match_sheet, [](const SurveyInput& input) { return input.sheet != nullptr; });
+  complete_released_entries();
+  for (File& file : files_) file.is_reloaded = !skips_known();
+  if (!skips_known()) return;
+  find_changed_files();
+  plan_changes();
+}
+
+void FileSelection::order_files() {
+  for (File& file : files_) order_.push_back(&file);
+  if (upserts_) order_upsert();
+  first_held_ = SIZE_MAX;
+  for (std::size_t rank = 0; rank < order_.size(); ++rank) {
+    order_[rank]->rank = rank;
+    if (order_[rank]->is_held) first_held_ = std::min(first_held_, rank);
   }
-  for (File& file : files_) {
-    if (file.match.file == nullptr && !file.is_left_out && file.input.is_matched) attempt(file, [&] { match_by_new_place(file); });
-  }
+}
+
+std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, const std::stop_token& stop) {
+  add_files(std::move(inputs), stop);
+  match_files();
+  order_files();
+  const bool keeps_order = upserts_ && skips_known();
+  const auto changed = std::ranges::find_if(files_, [](const File& file) { return file.replaced_with != nullptr; });
+  const File* const replacing = changed != files_.end() ? changed->replaced_with : nullptr;
   std::vector<SurveyInput> parts;
-  for (File& file : files_) {
+  for (File* const file : order_) {
     std::optional<SurveyInput> part;
     if (!problem_.empty()) return {};
-    if (file.is_left_out || must_wait(file) || !attempt(file, [&] { part = part_to_load(file); }) || !part) continue;
+    if (keeps_order) reload_for_upsert(*file, selected_.empty() ? nullptr : selected_.front(), replacing);
+    if (file->is_left_out || must_wait(*file) || !attempt(*file, [&] { part = part_to_load(*file); }) || !part) continue;
     parts.push_back(*std::move(part));
-    selected_.push_back(&file);
+    selected_.push_back(file);
   }
+  if (is_all_or_nothing_ && problem_.empty() && !held_.empty()) problem_ = held_.front();
+  if (keeps_order && problem_.empty() && !selected_.empty()) check_newer_files_remain(*selected_.front(), replacing);
   return parts;
 }
 
 void FileSelection::add(std::size_t index, const std::function<SurveyedFile(std::uint32_t header_line)>& survey) {
   File& file = *selected_.at(index);
-  const bool is_continued = !file.copy.empty() && file.match.grown && file.match.file->rows > 0;
-  const auto header_line = static_cast<std::uint32_t>(is_continued ? file.match.file->top_lines : 0);
+  const auto header_line = static_cast<std::uint32_t>(file.continued() != nullptr ? file.continued()->top_lines : 0);
   SurveyedFile surveyed;
   if (mode_ != Mode::kOff && file.copy.empty()) file.digest.emplace();
   if (must_wait(file) || !attempt(file, [&] { surveyed = survey(header_line); })) {
@@ -266,7 +322,7 @@ void FileSelection::add(std::size_t index, const std::function<SurveyedFile(std:
 void FileSelection::record(File& file, const SurveyedFile& surveyed) {
   if (!surveyed.is_tabular) return file.loaded.reset();
   const FileLayout& layout = surveyed.layout;
-  const KnownFile* const start = !file.copy.empty() && file.match.grown && file.match.file->rows > 0 ? file.match.file : nullptr;
+  const KnownFile* const start = file.continued();
   if (start != nullptr && start->top_lines != layout.csv.top_lines) {
     throw Problem(0, "its new rows suggest another header than its first ones",
                   {{"the header is as before", {fmt::format("csv.header_line={}", start->top_lines)}}});
@@ -293,7 +349,25 @@ KnownFile FileSelection::entry_for(const File& file, KnownFile entry) const {
   entry.identity = file.input.identity;
   entry.stored_bytes = file.input.size;
   entry.modified_us = file.input.modified_us;
+  entry.first_name = file.position();
+  if (file.loaded && !file.is_emptied) entry.labels = labels_after_load(file);
   return entry;
+}
+
+std::vector<std::uint64_t> FileSelection::replaced_entries(const File& file, std::vector<std::string>& retired) const {
+  std::vector<std::uint64_t> numbers;
+  const auto replace = [&](const KnownFile& entry, bool leaves_rows) {
+    numbers.push_back(entry.entry);
+    const auto is_retired = [&](const std::string& label) { return known_.is_retired(label); };
+    if (!leaves_rows || entry.rows == 0 || std::ranges::all_of(entry.labels.names, is_retired)) return;
+    const KnownFile rest{
+        .path = entry.path, .rows = entry.rows, .digest = entry.digest, .loaded_at = entry.loaded_at, .labels = entry.labels};
+    retired.push_back(rest.to_json({}));
+  };
+  if (file.match.file != nullptr) replace(*file.match.file, /*leaves_rows=*/!skips_known() && !upserts_);
+  for (const KnownFile* const entry : file.earlier) replace(*entry, /*leaves_rows=*/file.replaced_with == nullptr);
+  if (const KnownFile* const own = known_.at(file.path); own != nullptr && !own->is_claimed) replace(*own, /*leaves_rows=*/true);
+  return numbers;
 }
 
 void FileSelection::write_list(const Conventions& conventions) const {
@@ -303,29 +377,31 @@ void FileSelection::write_list(const Conventions& conventions) const {
   JsonWriter json(out);
   json.begin_object().key("inputs").begin_array();
   std::vector<std::string> entries;
-  for (const File& file : files_) {
+  bool amends = false;
+  for (const File* const ordered : order_) {
+    const File& file = *ordered;
     const KnownFile* const known = file.match.file;
     const bool has_moved = known != nullptr && !file.match.grown && (known->path != file.path || known->stamp != file.input.stamp);
     if (!file.loaded && !has_moved) continue;
     KnownFile entry = entry_for(file, file.loaded ? *file.loaded : *known);
     entry.date_orders = std::has_single_bit(conventions.date_orders) ? conventions.date_orders : 0;
     if (conventions.has_decimal_point != conventions.has_decimal_comma) entry.decimal_separator = conventions.has_decimal_point ? '.' : ',';
-    std::vector<std::uint64_t> replaces;
-    if (known != nullptr) replaces.push_back(known->entry);
-    if (const KnownFile* const own = known_.at(file.path); own != nullptr && !own->is_claimed) replaces.push_back(own->entry);
-    if (file.loaded) {
-      entry.loaded_at = loaded_at;
+    const std::vector<std::uint64_t> replaces = replaced_entries(file, entries);
+    amends = amends || (known != nullptr ? known->path != file.path : !file.entries().empty());
+    if (file.loaded) entry.loaded_at = loaded_at;
+    if (file.loaded && !file.is_emptied) {
       const bool is_copy = !file.copy.empty();
       json.begin_object().key("name").string(base64_encode(is_copy ? file.copy : file.input.name));
       json.key("path").string(base64_encode(is_copy ? file.copy : file.input.path)).key("shown").raw(json_quoted(file.input.shown));
       json.key("label").raw(json_quoted(file.name)).key("stamp").raw(json_quoted(is_copy ? "" : file.input.stamp));
-      json.key("skipped_lines").number(is_copy && file.match.grown ? known->rows : 0).end_object();
+      json.key("skipped_lines").number(file.continued() != nullptr ? known->rows : 0).end_object();
     }
     entries.push_back(entry.to_json(replaces));
   }
   json.end_array().key("entries").begin_array();
   for (const std::string& entry : entries) json.raw(entry);
-  json.end_array().end_object();
+  json.end_array().key("amends").boolean(amends && skips_known()).key("file_column").raw(json_quoted(stored_column_));
+  json.key("deletions").raw(deletions_json()).end_object();
   const std::string path = directory_ + "/loaded-files.json";
   // An action must not overwrite a file that its caller names.
   const FileDescriptor list(::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
@@ -344,11 +420,13 @@ std::string FileSelection::finish(Conventions& conventions) {
   write_list(conventions);
   std::vector<std::string> repeated;
   std::vector<std::string> unfinished;
+  std::vector<std::string> emptied;
   std::size_t known = 0;
   std::size_t loaded = 0;
   for (const File& file : files_) {
     const KnownFile* const earlier = file.match.file;
     if (file.loaded) ++loaded;
+    if (file.loaded && file.loaded->rows == 0 && file.replaced_with != nullptr) add_limited(emptied, file.name);
     if (file.has_rest) add_limited(unfinished, file.name);
     if (earlier == nullptr || !file.input.is_matched || (skips_known() ? file.loaded.has_value() : earlier->rows == 0)) continue;
     ++known;
@@ -360,6 +438,7 @@ std::string FileSelection::finish(Conventions& conventions) {
   std::string out;
   JsonWriter json(out);
   json.begin_object().key("loaded").number(loaded).key("known").number(known).key("repeated").raw(json_list(repeated));
+  json.key("uploads").raw(json_list(uploads_)).key("emptied").raw(json_list(emptied));
   json.key("unfinished").raw(json_list(unfinished)).key("notes").raw(json_list(notes_)).key("held").begin_array();
   for (const std::string& problem : held_) json.raw(problem);
   json.end_array().end_object();

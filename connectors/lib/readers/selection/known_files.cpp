@@ -18,11 +18,20 @@ namespace {
 
 // An archive's member can have thousands of directories in its name.
 constexpr std::size_t kComparedDirectoriesMax = 16;
+// Below this size, comparing all of a grown file costs little, and finds an edit that has come with the new rows.
+constexpr std::uint64_t kTrustedStartBytesMin = 64U << 20U;
 
 std::uint64_t ledger_number(std::string_view text, int base = 10) {
   std::uint64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number, base);
   return number;
+}
+
+RowLabels read_row_labels(JsonValue details) {
+  const std::uint64_t count = std::min(ledger_number(details["count"].text()), static_cast<std::uint64_t>(RowLabels::Count::kAtMost));
+  RowLabels labels{.column = std::string(details["column"].text()), .count = static_cast<RowLabels::Count>(count)};
+  for (const JsonValue name : details["labels"]) labels.names.emplace(name.text());
+  return labels;
 }
 
 // The columns are in the order of FileLedger::export_entries().
@@ -52,8 +61,10 @@ std::optional<KnownFile> read_known_file(JsonValue row, JsonDocument& document) 
                  .format = static_cast<FileFormat>(std::min(number("format"), static_cast<std::uint64_t>(FileFormat::kParquet))),
                  .top_lines = number("top_lines"),
                  .date_orders = static_cast<unsigned>(number("orders")) & kAnyOrder,
-                 .decimal_separator = static_cast<char>(number("separator"))};
-  return file.bytes > 0 && file.checkpoint.offset <= file.bytes ? std::optional(std::move(file)) : std::nullopt;
+                 .decimal_separator = static_cast<char>(number("separator")),
+                 .labels = read_row_labels(details),
+                 .first_name = std::string(details["first_name"].text())};
+  return file.checkpoint.offset <= file.bytes ? std::optional(std::move(file)) : std::nullopt;
 }
 
 // The end of `path` that has this many slashes.
@@ -67,18 +78,6 @@ std::string_view last_components(std::string_view path, std::size_t slashes) {
 // A member's identity ends with its path in the archive.
 Packing packing_of(std::string_view path, std::string_view identity) {
   return {compression_of_name(path), identity.find('/') != std::string_view::npos};
-}
-
-// Whether the file name of `path` has that of `earlier` among its words, as "a_20260301.csv.gz" has "a.csv".
-bool keeps_name(std::string_view earlier, std::string_view path) {
-  const std::string_view whole = last_components(unrotated_name(earlier), 0);
-  const std::string_view stem = whole.substr(0, whole.rfind('.'));
-  const std::string_view name = last_components(path, 0);
-  const auto is_in_word = [&](std::size_t at) { return at < name.size() && (is_ascii_letter(name[at]) || is_ascii_digit(name[at])); };
-  for (std::size_t at = name.find(stem); !stem.empty() && at != std::string_view::npos; at = name.find(stem, at + 1)) {
-    if (!is_in_word(at - 1) && !is_in_word(at + stem.size())) return true;
-  }
-  return false;
 }
 
 // Directories that differ only in their numbers hold the deliveries of different days.
@@ -135,6 +134,17 @@ std::string_view unrotated_name(std::string_view path) {
   return base.find('.', base.rfind('/') + 1) == std::string_view::npos ? path : base;
 }
 
+bool keeps_name(std::string_view earlier, std::string_view path) {
+  const std::string_view whole = last_components(unrotated_name(earlier), 0);
+  const std::string_view stem = whole.substr(0, whole.rfind('.'));
+  const std::string_view name = last_components(path, 0);
+  const auto is_in_word = [&](std::size_t at) { return at < name.size() && (is_ascii_letter(name[at]) || is_ascii_digit(name[at])); };
+  for (std::size_t at = name.find(stem); !stem.empty() && at != std::string_view::npos; at = name.find(stem, at + 1)) {
+    if (!is_in_word(at - 1) && !is_in_word(at + stem.size())) return true;
+  }
+  return false;
+}
+
 std::string KnownFile::to_json(const std::vector<std::uint64_t>& replaces) const {
   std::string out;
   JsonWriter json(out);
@@ -146,6 +156,8 @@ std::string KnownFile::to_json(const std::vector<std::uint64_t>& replaces) const
   json.key("size").number(stored_bytes).key("modified").number(modified_us).key("offset").number(checkpoint.offset);
   json.key("seed").string(fmt::format("{:x}", checkpoint.seed)).key("format").number(static_cast<int>(format));
   json.key("top_lines").number(top_lines).key("orders").number(date_orders).key("separator").number(decimal_separator);
+  json.key("column").raw(json_quoted(labels.column)).key("labels").raw(json_list({labels.names.begin(), labels.names.end()}));
+  json.key("count").number(static_cast<int>(labels.count)).key("first_name").raw(json_quoted(first_name));
   json.end_object().end_object();
   return out;
 }
@@ -154,7 +166,9 @@ KnownFiles::KnownFiles(std::string_view json) {
   JsonDocument document;
   JsonDocument details;
   for (const JsonValue row : document.parse(json)) {
-    if (std::optional<KnownFile> file = read_known_file(row, details)) files_.push_back(*std::move(file));
+    std::optional<KnownFile> file = read_known_file(row, details);
+    if (file && file->bytes == 0) retired_labels_.merge(file->labels.names);
+    if (file && file->bytes > 0) files_.push_back(*std::move(file));
   }
   for (KnownFile& file : files_) {
     by_path_.emplace(file.path, &file);
@@ -168,6 +182,27 @@ KnownFiles::KnownFiles(std::string_view json) {
 KnownFile* KnownFiles::at(std::string_view path) const {
   const auto found = by_path_.lower_bound(path);
   return found != by_path_.end() && found->first == path ? found->second : nullptr;
+}
+
+std::vector<KnownFile*> KnownFiles::with_identity(const SurveyInput& input) const {
+  std::vector<KnownFile*> found;
+  for (auto [each, end] = by_identity_.equal_range(input.identity); each != end; ++each) found.push_back(each->second);
+  return found;
+}
+
+// The path and the identity of a sheet are those of its workbook, a slash and its name.
+std::vector<KnownFile*> KnownFiles::of_workbook(const SurveyInput& sheet, std::string_view path) const {
+  std::vector<KnownFile*> found;
+  const auto add = [&](const Index& index, std::string_view key) {
+    const std::string_view workbook = key.substr(0, key.rfind('/') + 1);
+    for (auto each = index.lower_bound(workbook); !workbook.empty() && each != index.end() && each->first.starts_with(workbook); ++each)
+      found.push_back(each->second);
+  };
+  add(by_path_, path);
+  add(by_identity_, sheet.identity);
+  std::ranges::sort(found);
+  found.erase(std::ranges::unique(found).begin(), found.end());
+  return found;
 }
 
 std::vector<KnownFile*> KnownFiles::related(const SurveyInput& input, std::string_view path, std::string_view name) {
@@ -232,7 +267,8 @@ FileMatch KnownFiles::claim(const SurveyInput& input, std::vector<KnownFile*> ca
     if (candidates.empty()) return {};
     std::ranges::sort(candidates, {}, [](const KnownFile* file) { return std::pair(file->bytes, file->entry); });
     const KnownFile& first = *candidates.front();
-    const bool skips_start = trusts_start && candidates.size() == 1 && first.identity == input.identity && first.stored_bytes < input.size;
+    const bool skips_start = trusts_start && candidates.size() == 1 && first.identity == input.identity &&
+                             first.stored_bytes < input.size && first.bytes >= kTrustedStartBytesMin;
     match = longest_match(input, candidates, skips_start ? ContentDigest(first.checkpoint) : ContentDigest());
     if (match.grown && (input.is_object() || match.file->format == FileFormat::kParquet)) return {};
   }

@@ -55,18 +55,15 @@ std::string header_of(const SurveyInput& input, const KnownFile& known, const Op
   return head.substr(0, head.find(marker) + kAvroMarkerBytes);
 }
 
-// The line end that has followed a last row without one.
-std::string late_line_end(const SurveyInput& input, const KnownFile& known) {
+// The line end that has followed a last row without one. Nothing if the row has grown instead.
+std::optional<std::string> late_line_end(const SurveyInput& input, const KnownFile& known) {
   if (known.format != FileFormat::kCsv) return "";
   const std::size_t before = std::min<std::uint64_t>(known.bytes, 4);
   const std::string edge = content_at(input, known.bytes - before, before + 4);
   const auto is_line_end = [&](std::size_t at) { return at < edge.size() && (edge[at] == '\n' || edge[at] == '\r'); };
   const std::size_t last = edge.find_last_not_of('\0', before - 1);
   if (last < edge.size() && edge[last] == '\n') return "";
-  if (!is_line_end(last) && !is_line_end(edge.find_first_not_of('\0', before))) {
-    throw Problem(known.top_lines + known.rows,
-                  "the row was loaded without a line end, and has grown since; load all files again with --replace");
-  }
+  if (!is_line_end(last) && !is_line_end(edge.find_first_not_of('\0', before))) return std::nullopt;
   const std::string_view next = std::string_view(edge).substr(std::min(before, edge.size()));
   // In UTF-16 and UTF-32, the line end stays as an empty line.
   if (next.find('\0') != std::string_view::npos) return "";
@@ -107,11 +104,15 @@ std::uint64_t end_of_complete_rows(const SurveyInput& copy, SurveyRules rules, b
 
 }  // namespace
 
+bool continues_last_row(const SurveyInput& input, const KnownFile& known) {
+  return !late_line_end(input, known);
+}
+
 NewRows copy_new_rows(const SurveyInput& input, const FileMatch& match, bool may_grow, const SurveyRules& rules,
                       const std::filesystem::path& copy) {
   NewRows rows{.digest = match.grown.value_or(ContentDigest())};
   const std::string header = match.grown ? header_of(input, *match.file, rules.options) : "";
-  if (match.grown) rows.digest.add(late_line_end(input, *match.file));
+  if (match.grown) rows.digest.add(late_line_end(input, *match.file).value_or(""));
   std::filesystem::create_directories(copy.parent_path());
   const FileDescriptor file = open_copy(copy, O_WRONLY | O_CREAT | O_EXCL);
   const auto fail = [&] { throw std::system_error(errno, std::generic_category(), "cannot write " + copy.string()); };

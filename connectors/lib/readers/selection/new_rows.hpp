@@ -16,7 +16,10 @@ struct NewRows {
   bool has_rest = false;                  // an incomplete row follows
 };
 
-// `match` is empty for a new file. Unless `may_grow`, the file's end also ends its last row. Throws Problem and std::runtime_error.
+// Whether the last row of `known` was loaded without a line end, and the input has more of it.
+[[nodiscard]] bool continues_last_row(const SurveyInput& input, const KnownFile& known);
+// `match` is empty for a new file, and its last row must not be continued. Unless `may_grow`, the file's end also ends its last row.
+// Throws Problem and std::runtime_error.
 [[nodiscard]] NewRows copy_new_rows(const SurveyInput& input, const FileMatch& match, bool may_grow, const SurveyRules& rules,
                                     const std::filesystem::path& copy);
 

@@ -4,6 +4,7 @@
 #include <sluice/retry_call.hpp>
 
 #include "connectors/lib/readers/decoder.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 #include "s3_source.hpp"
 
 namespace sluice::s3 {
@@ -25,6 +26,11 @@ std::string S3Source::act_detached(const Config& settings, Context& context, con
     with_retries([&] { page = client.list({.prefix = settings.prefix, .token = token, .max_keys = settings.page_size}); });
     for (const ObjectInfo& object : page.objects) {
       if (!settings.selects(object)) continue;
+      if (auto upload = settings.list ? std::nullopt
+                                      : readers::skipped_upload(fmt::format("s3://{}/{}", settings.bucket, object.key), settings.include)) {
+        inputs.push_back(*std::move(upload));
+        continue;
+      }
       partition_types.observe(object.key);
       inputs.push_back({.name = object.key,
                         .shown = fmt::format("s3://{}/{}", settings.bucket, object.key),

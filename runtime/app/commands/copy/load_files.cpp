@@ -11,8 +11,10 @@
 #include <boost/json.hpp>
 
 #include <sluice/base64.hpp>
+#include <sluice/values/storage.hpp>
 
 #include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/column_names.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
@@ -50,7 +52,23 @@ std::string directory_of_source(const CopyJob& job) {
   return common.substr(0, common.rfind('/') + 1);
 }
 
+Result<json::value> read_selection(const fs::path& work) {
+  SLUICE_TRY(const std::string text, files::read(work / kSelectionFile, kSelectionBytesMax));
+  boost::system::error_code invalid;
+  json::value list = json::parse(text, invalid);
+  if (invalid || !value_field(list, "inputs").is_array())
+    return fail(Errc::kDecode, fmt::format("{} is corrupt; pass --fresh", (work / kSelectionFile).string()));
+  return list;
+}
+
 }  // namespace
+
+std::string stored_file_column(const CopyOptions& options, const TableFacts& table) {
+  if (options.file_column.empty()) return "";
+  const auto matches = match_column_names({options.file_column}, table.column_names());
+  const std::optional<std::size_t> match = matches ? matches->front() : std::nullopt;
+  return match ? table.columns[*match].name : "";
+}
 
 std::string source_digest(const CopyJob& job) {
   return fmt::format("{:016x}", xxh3_64(as_bytes(job.source.identity)));
@@ -82,30 +100,45 @@ json::value prepare_selection(const CopyJob& job, const fs::path& work, const Ta
   if (!job.is_sql_load() && options.file_column.empty()) return nullptr;
   std::error_code reported_by_survey;
   for (const char* name : {kSelectionFile, "new-rows"}) fs::remove_all(work / name, reported_by_survey);
+  const std::string column = snake_case_name(options.file_column);
   return json::object{{"mode", !options.round.empty() ? "follow"
                                : options.new_files    ? "new"
                                                       : "all"},
                       {"directory", work.string()},
                       {"has_known", has_known_files(options, table) && !options.replace},
                       {"upserts", options.upsert},
+                      {"file_column", column.empty() ? options.file_column : column},
+                      {"stored_column", stored_file_column(options, table)},
                       {"root", directory_of_source(job)},
                       {"origin", job.source.is_spooled ? job.source.shown : ""},
                       {"source", source_digest(job)}};
 }
 
 Result<json::value> selected_inputs(const fs::path& work) {
-  SLUICE_TRY(const std::string text, files::read(work / kSelectionFile, kSelectionBytesMax));
-  boost::system::error_code invalid;
-  json::value list = json::parse(text, invalid);
-  if (invalid || !value_field(list, "inputs").is_array())
-    return fail(Errc::kDecode, fmt::format("{} is corrupt; pass --fresh", (work / kSelectionFile).string()));
+  SLUICE_TRY(json::value list, read_selection(work));
   return std::move(list.at("inputs"));
 }
 
 bool selection_amends_ledger(const fs::path& work) {
-  boost::system::error_code invalid;
-  const json::value list = json::parse(files::read(work / kSelectionFile, kSelectionBytesMax).value_or(""), invalid);
-  return !invalid && value_field(list, "amends") == true;
+  return value_field(read_selection(work).value_or(nullptr), "amends") == true;
+}
+
+Result<void> check_upsert_keeps_columns(const CopyOptions& options, const fs::path& work, const TableFacts& table, const LoadPlan& plan) {
+  if (!options.upsert || !plan.has_columns || !selects_files(options) || (options.bad_rows.empty() && !plan.is_sparse)) return {};
+  SLUICE_TRY(const json::value list, read_selection(work));
+  const json::array& deletions = array_field(list, "deletions");
+  const json::array& loaded = plan.load.at("columns").as_array();
+  for (const ColumnFacts& column : deletions.empty() ? std::vector<ColumnFacts>() : table.columns) {
+    const auto is_it = [&](const json::value& each) { return text_field(each, "name") == column.name; };
+    if (column.generated || column.name.starts_with(values::kOriginalPrefix) || std::ranges::any_of(loaded, is_it)) continue;
+    return fail(copy_failure(
+        "source", "",
+        fmt::format("{} has changed, and replacing its rows would clear their column {}", text_field(deletions.front(), "file"),
+                    column.name),
+        plan.is_sparse ? "Load this file alone with --upsert and without --new-files or --follow. The rows that it no longer has then stay."
+                       : "Run the command once without --bad-rows."));
+  }
+  return {};
 }
 
 Result<void> check_selection_unchanged(const fs::path& work) {
@@ -133,6 +166,8 @@ std::string repetition_warning(const CopyOptions& options, const SelectedFiles& 
 std::string selection_summary(const SelectedFiles& selection) {
   const std::uint64_t skipped = selection.known;
   std::string text = skipped == 0 ? "" : fmt::format(" Skipped {} that the table has already.", counted_noun(skipped, "file"));
+  if (!selection.emptied.empty()) text += fmt::format(" Deleted the rows of {}, which now has none.", fmt::join(selection.emptied, ", "));
+  if (!selection.uploads.empty()) text += fmt::format(" Skipped {}, which is unfinished.", fmt::join(selection.uploads, ", "));
   if (!selection.unfinished.empty())
     text +=
         fmt::format(" The last row of {} is still being written, and is left for the next load.", fmt::join(selection.unfinished, ", "));

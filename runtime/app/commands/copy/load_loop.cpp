@@ -26,6 +26,7 @@
 #include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
 
 namespace sluice::app {
@@ -138,7 +139,9 @@ class LoadLoop {
     const auto ask = [this](const std::stop_token& stop) {
       return endpoints_.act(endpoints_.source(), "source", "survey", {{"lists_versions", true}}, stop);
     };
-    return signals_.run({}, ask).value_or(nullptr);
+    const json::value listing = signals_.run({}, ask).value_or(nullptr);
+    show_skipped(array_field(listing, "uploads"));
+    return value_field(listing, "digest");
   }
 
   Result<json::value> load() {
@@ -168,6 +171,7 @@ class LoadLoop {
       show_problems({result.error()});
       return false;
     }
+    show_skipped(array_field(value_field(*result, "input"), "skipped"));
     std::vector<Error> problems;
     bool waits = false;
     bool has_empty_load = number_or_zero(*result, "rows") == 0;
@@ -191,12 +195,24 @@ class LoadLoop {
     return !waits && problems.empty();
   }
 
+  // Names each file once. A listing and a round may give it different directories.
+  void show_skipped(const json::array& files) {
+    for (const json::value& file : files) {
+      const std::string name = text_field(file, "file");
+      const std::string reason = text_field(file, "reason");
+      if (shown_notes_.insert(name.substr(name.rfind('/') + 1) + reason).second && !console_.json())
+        console_.warn(printable(fmt::format("Skipped {}: {}.", name, in_command_terms(reason))));
+    }
+  }
+
   void show_load(const json::value& load) {
     for (const json::value& warning : array_field(load, "warnings")) console_.warn("warning: " + std::string(warning.as_string()));
     bad_rows_ += number_or_zero(load, "bad_rows");
     rows_ += number_or_zero(load, "rows");
     for (const auto& table : value_field(load, "tables").as_object())
       tables_[table.key()] = number_or_zero(tables_, table.key()) + number_or_zero(load, "rows");
+    for (const json::value& file : console_.json() ? json::array() : array_field(load, "emptied_files"))
+      console_.warn(printable(fmt::format("Deleted the rows of {}, which now has none.", std::string_view(file.as_string()))));
     if (console_.json() || number_or_zero(load, "rows") + number_or_zero(load, "bad_rows") == 0) return;
     // Each round repeats the notes on the layout.
     const json::value& plan = value_field(load, "plan");
