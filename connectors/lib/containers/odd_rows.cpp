@@ -80,7 +80,7 @@ OddRowFinder::Total OddRowFinder::find_total(std::span<const StoredCell> cells, 
 }
 
 bool OddRowFinder::is_note(std::span<const StoredCell> cells, const Shape& shape, bool is_apart) const {
-  if (shape.strays == shape.filled) return true;
+  if (shape.strays == shape.filled || (pending_count_ > 0 && shape.filled < narrowest_)) return true;
   const bool lacks_values = shape.values == 0 && rows_with_values_ * 2 > rows_;
   const bool is_sparse = shape.filled * 2 * rows_ <= cells_;
   if (is_apart || found_.first_below != 0) return shape.has_label || lacks_values || (is_sparse && (is_apart || shape.values == 0));

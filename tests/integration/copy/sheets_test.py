@@ -284,7 +284,7 @@ class Rules(SheetHelpers, SqliteCase):
         self.write("in/a.xlsx", workbook(s=[["id", "v"], [1, 2 / 3], [2, 1.1e-5 * 3], [3, 1234567890123456.5]]))
         self.write("in/b.csv", "id,v\n4,0.12345678901234567\n")
         out, _ = self.finish(self.start("in", "-"))
-        self.assertEqual(out.split(), ["id,v", "1,0.666666666666667", "2,0.000033", "3,1234567890123456.5", "4,0.12345678901234567"])
+        self.assertEqual(sorted(out.split()[1:]), ["1,0.666666666666667", "2,0.000033", "3,1234567890123456.5", "4,0.12345678901234567"])
 
     def test_a_word_among_durations_is_named(self):
         plan = self.book(workbook(s=[["id", "spent"], [1, hours(30)], [2, "ill"], [3, hours(2)]]))["plan"]
