@@ -18,6 +18,7 @@ constexpr std::uint64_t kCertainSummands = 8;
 constexpr double kExactSumTolerance = 1e-9;
 // Published figures are rounded one by one.
 constexpr double kRoundedSumTolerance = 0.01;
+constexpr double kNearSumTolerance = 0.001;
 constexpr std::size_t kSentenceBytesMin = 20;
 
 double summand_of(const StoredCell& cell) {
@@ -57,6 +58,7 @@ OddRowFinder::Total OddRowFinder::find_total(std::span<const StoredCell> cells, 
   std::uint64_t summands = 0;
   std::size_t matches = 0;
   std::size_t numbers = 0;
+  bool is_almost_sum = false;
   for (const StoredCell& cell : cells) {
     if (cell.kind != StoredKind::kNumber) continue;
     const Column& column = columns_[cell.column];
@@ -64,6 +66,7 @@ OddRowFinder::Total OddRowFinder::find_total(std::span<const StoredCell> cells, 
     if (number == 0 || column.summands < 2) continue;
     ++numbers;
     if (std::abs(number) <= column.largest) continue;
+    is_almost_sum = is_almost_sum || (column.summands >= kCertainSummands && is_near_sum(number, column.sum, kNearSumTolerance));
     const double tolerance = differs && column.summands >= kLikelySummands ? kRoundedSumTolerance : kExactSumTolerance;
     const auto is_near = [&](double sum) { return is_near_sum(number, sum, tolerance); };
     const double all = column.sum + column.odd_sum;
@@ -73,10 +76,10 @@ OddRowFinder::Total OddRowFinder::find_total(std::span<const StoredCell> cells, 
     ++matches;
     summands += column.summands;
   }
-  if (matches == 0) return Total::kNo;
+  if (matches == 0) return is_almost_sum ? Total::kLikely : Total::kNo;
   const bool has_enough = summands >= kLikelySummands * matches;
   if (has_enough && summands >= kCertainSummands) return Total::kCertain;
-  return differs || (has_enough && matches == numbers) ? Total::kLikely : Total::kNo;
+  return differs || is_almost_sum || (has_enough && matches == numbers) ? Total::kLikely : Total::kNo;
 }
 
 bool OddRowFinder::is_note(std::span<const StoredCell> cells, const Shape& shape, bool is_apart) const {
@@ -173,7 +176,9 @@ void OddRowFinder::add(std::uint32_t row, std::span<const StoredCell> cells) {
 bool OddRowFinder::starts_with_total() const {
   std::uint64_t summands = 0;
   for (const Column& column : columns_) {
-    const bool is_sum = std::abs(column.first) > column.largest && is_near_sum(column.first, column.sum - column.first, kExactSumTolerance);
+    const double rest = column.sum - column.first;
+    const bool is_sum = std::abs(column.first) > column.largest &&
+                        (is_near_sum(column.first, rest, kExactSumTolerance) || is_near_sum(column.first, rest / 2, kExactSumTolerance));
     if (is_sum && column.summands > kLikelySummands) summands += column.summands - 1;
   }
   return summands >= kCertainSummands;
@@ -183,6 +188,7 @@ OddRows OddRowFinder::result() const {
   // A column whose every cell adds up the cells above it has no totals.
   if (found_.total_count + pending_count_ > rows_) return {};
   OddRows found = found_;
+  found.has_total_below = pending_count_ > 0;
   if (starts_with_total()) {
     found.totals.insert(found.totals.begin(), first_row_);
     ++found.total_count;

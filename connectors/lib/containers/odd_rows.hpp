@@ -17,6 +17,7 @@ struct OddRows {
   std::uint64_t total_count = 0;
   std::uint32_t first_below = 0;  // the rows below the data, or 0
   std::uint32_t last_below = 0;
+  bool has_total_below = false;
   CellRange data = {};  // from the header to the last row of data
 };
 

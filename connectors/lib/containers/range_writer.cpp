@@ -131,7 +131,7 @@ class RangeWriter {
     if (!is_filled) return;
     if (filled_rows_++ == 0) first_filled_row_ = row;
     last_filled_row_ = row;
-    if (!facts_.has_chosen_end) finder_.add(row, judged_);
+    finder_.add(row, judged_);
   }
 
   // The text starts at the first column that has a value.
@@ -155,7 +155,12 @@ class RangeWriter {
       notes.push_back(fmt::format("Formulas without a stored result are null ({}), such as {}. Excel stores them when it saves the file.",
                                   formulas_.count, formulas_.first));
     }
-    const OddRows odd = finder_.result();
+    OddRows odd = finder_.result();
+    // The user has seen the rows at the end of a range that fits the sheet. On a day with fewer rows, a note can move into the range.
+    if (facts_.has_chosen_end && odd.last_below == range_.bounds.last.row && !odd.has_total_below) {
+      odd.data.last.row = std::exchange(odd.last_below, 0);
+      odd.first_below = 0;
+    }
     if (odd.total_count == 0 && odd.first_below == 0) return;
     facts_.odd = {.first_row = odd.totals.empty() ? odd.first_below : odd.totals.front(),
                   .rows = listed_rows(odd),

@@ -239,6 +239,7 @@ class Rules(SheetHelpers, SqliteCase):
             "filtered": ([*ITEMS, [None, formula("SUBTOTAL(109,$B$2:$B$3)", 10)]], "A1:B3"),
             "pasted": ([head, *body, ["England", *sums]], "A1:C9"),
             "rounded": ([head, *body, [], ["alle", sums[0] + 1, None], ["Mittel", 19]], "A1:C9"),
+            "almost": ([head, *body, ["England", sums[0] + 0.1, 3]], "A1:C9"),
             "above": ([head, ["Chile", *sums], *body], "A1:C1,A3:C"),
             "between": ([head, *body[:3], ["north", formula("SUM(B2:B4)", 50)], *body[3:], ["south", formula("SUM(B6:B10)", 102)]], "A1:C4,A6:C10"),
             "footnote": ([["Title"], [], head, *body, ["Figures for the last year are provisional."]], "A3:C11"),
@@ -249,6 +250,12 @@ class Rules(SheetHelpers, SqliteCase):
             with self.subTest(name):
                 self.assertEqual([shlex.split(each) for each in re.findall(r"pass (.*) to leave", " ".join(notes))],
                                  [["--sheet", f"{name}!{sheets[name][1]}"]])
+
+    def test_a_total_that_moves_into_a_range_is_named(self):
+        rows = [*ITEMS, ["lamp", 5], [], ["provisional"]]
+        self.assertEqual(self.book(workbook(s=rows), "--sheet", "s!A1:B6=t")["plan"]["notes"], [])
+        rows = [*ITEMS, ["all", formula("SUM(B2:B3)", 30)]]
+        self.assertIn("'s!A1:B3=t'", self.book(workbook(s=rows), "--sheet", "s!A1:B4=t", "--replace")["plan"]["notes"][0])
 
     def test_a_healthy_sheet_gets_no_suggestion(self):
         chance = random.Random(choose_seed())
