@@ -188,6 +188,16 @@ class Rules(SqliteCase):
         rows = [["Sales"], [None, "city", "sum"], [None, "Oslo", 2], [None, "Rome", 3], [None, "Both", 5]]
         self.assertEqual(self.printed(book(cells(rows) + xls.declared_table("Sales", (1, 4), (1, 2), 1)))[0], "city,sum\nOslo,2\nRome,3\n")
 
+    def test_a_formula_that_sums_the_rows_above_is_pointed_out(self):
+        # The stored sum is stale, so only the formula tells.
+        rows = cells([["city", "n"], ["Oslo", 2], ["Rome", 3], ["Bern", 8], ["All"]])
+        add_up = b"\x19\x10\0\0"
+        plain = formula(4, 1, 99, tokens=struct.pack("<B4H", 0x25, 1, 3, 0xC001, 0xC001) + add_up)
+        shared = (formula(4, 1, 99, tokens=struct.pack("<BHH", 1, 4, 1)) +
+                  record(0x4BC, "HHBBxBHB2h2H", 4, 4, 1, 1, 1, 13, 0x2D, -3, -1, 0xC000, 0xC000, tail=add_up))
+        for last, is_total in ((plain, True), (shared, True), (formula(4, 1, 99), False)):
+            self.assertEqual("A1:B4" in self.printed(book(rows + last))[1], is_total)
+
     def test_the_content_decides_the_format(self):
         records = stream({"s": section(cells(ITEMS))})
         older = stream({b"s": section(cells([[b"id"], [9]]), version=5)}, version=5)
