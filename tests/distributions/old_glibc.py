@@ -13,6 +13,7 @@ from pathlib import Path
 
 from tests.distributions.installation import CONNECTORS, DIST, JQ_INPUT, JQ_OUTPUT, JQ_STEP, SOURCE
 from tests.distributions.system import CACHE, output_of
+from tests.integration.copy import xls_files
 from tests.support.certificates import make_certificate
 
 ORDERS = "id,total\n1,19.90\n"
@@ -74,6 +75,10 @@ class ArchiveOnOldGlibc(unittest.TestCase):
         (self.root / "tmp/orders.csv").write_text(ORDERS)
         self.sluice("copy", "/tmp/orders.csv", "/tmp/orders.parquet")
         self.assertEqual(self.sluice("copy", "/tmp/orders.parquet", "-"), ORDERS)
+
+    def test_an_xls_workbook_is_read(self):
+        (self.root / "tmp/t.xls").write_bytes(xls_files.book(xls_files.cells([["id"], [7]])))
+        self.assertEqual(self.sluice("copy", "/tmp/t.xls", "-"), "id\n7\n")
 
     def test_tls_trusts_red_hats_file(self):
         certificate, key = make_certificate(self.root / "tmp", "shop")

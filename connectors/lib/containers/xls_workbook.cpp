@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <fstream>
 #include <set>
 
@@ -21,6 +22,8 @@ namespace {
 
 constexpr std::string_view kCompoundSignature = "\xD0\xCF\x11\xE0";
 constexpr std::size_t kXlsSheetsMax = 100'000;
+// Such files lie beside workbooks, and their rows are stale or examples.
+constexpr auto kSideFileExtensions = std::to_array<std::string_view>({".xlk", ".xlt", ".xla", ".xlb", ".xlw", ".xar", ".bak", ".old"});
 constexpr const char* kSaveAsXlsxHint = "Open the file in Excel, and save it as .xlsx or CSV.";
 
 [[noreturn]] void refuse_password() {
@@ -177,15 +180,16 @@ bool starts_like_xls(std::string_view head) {
 }
 
 void unpack_xls(const std::string& path, const std::string& shown, Workspace& space, std::vector<readers::SurveyInput>& inputs) {
+  const std::string extension = readers::format_extension(shown);
+  if (std::ranges::count(kSideFileExtensions, extension) > 0)
+    return inputs.push_back({.shown = shown, .unreadable = "it is a backup, a template or an add-in; name it .xls to load it"});
   // The sheets are read out of order, which a scratch file's cache serves well.
   ScratchFile stream(space.directory);
   if (!copy_bare_records(path, stream, space.stop)) {
     try {
       copy_workbook_stream(path, stream, space.stop);
     } catch (const ContainerError& error) {
-      const std::string extension = readers::format_extension(shown);
-      const bool promises_rows = extension.starts_with(".xl") || readers::is_csv_extension(extension) || stream.size() > 0;
-      if (promises_rows) throw;
+      if (extension.starts_with(".xls") || readers::is_csv_extension(extension) || stream.size() > 0) throw;
       return inputs.push_back({.shown = shown, .unreadable = error.what()});
     }
   }

@@ -58,14 +58,15 @@ class Kinds:
     def test_directories_and_archives_hold_workbooks(self):
         files = {"users.XLS": written({"s": ITEMS}), "shop.xls": written({"orders": [["total"], [9.5]], "stock": [["sku", "units"], ["a", 5]]}),
                  "Thumbs.db": compound({"Catalog": b"x"}), "letter.doc": compound({"WordDocument": b"x"}), "cut.msg": compound({"a": b"x"})[:600],
-                 "~$shop.xls": b"\5owner"}
+                 "~$shop.xls": b"\5owner", "Backup of users.xlk": written({"s": ITEMS}), "tools.xla": book(b"", record(0x2F, "H", 0))}
         for name, content in files.items():
             self.write(f"in/{name}", content)
         self.write("in.zip", archive(files))
         for source in ("in", "in.zip"):
             result = self.copy(source, self.url, "--replace")
             self.assertEqual(result["tables"], {"users": 2, "orders": 1, "stock": 1})
-            self.assertLessEqual({"Thumbs.db", "cut.msg", "letter.doc"}, {each["file"] for each in result["input"]["skipped"]})
+            self.assertLessEqual({"Thumbs.db", "cut.msg", "letter.doc", "Backup of users.xlk", "tools.xla"},
+                                 {each["file"] for each in result["input"]["skipped"]})
             self.assertEqual(self.sql("SELECT name, total, units FROM users, orders, stock WHERE id = 1"), "Ann|9.5|5")
         self.assertEqual(self.work_directories(), [])
 

@@ -41,9 +41,9 @@ std::string default_table_name(const CopyAddress& source) {
   if (source.is_plugin() && wildcard == std::string::npos) return text.contains(',') ? "" : fs::path(text).filename().string();
   if (wildcard == std::string::npos) {
     const std::string name = fs::path(source.path).filename().string();
-    // Text that is named .xls keeps the table that it had before such workbooks could be read.
-    const bool is_text = name_in_lower_case(name).ends_with(".xls") && is_local && fs::is_regular_file(source.path, ignored) &&
-                         !is_container_file(source.path);
+    // Text that is named .xls keeps the table that it had before such workbooks could be read. A bucket's workbooks are not read.
+    const bool is_text = name_in_lower_case(name).ends_with(".xls") &&
+                         (!is_local || (fs::is_regular_file(source.path, ignored) && !is_container_file(source.path)));
     return is_text ? name : without_input_extension(name);
   }
   const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
