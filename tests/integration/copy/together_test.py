@@ -6,6 +6,7 @@ import random
 import signal
 
 from tests.integration.copy.daily_cases import DailyHelpers
+from tests.integration.copy.load_cases import LEDGER
 from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
 from tests.integration.copy.workbooks import archive
 from tests.support.catalogue import PASSWORD
@@ -34,7 +35,7 @@ class Helpers(DailyHelpers):
         return {name: self.sql(f"SELECT * FROM {name} ORDER BY 1") for name in self.tables() if not name.startswith("sluice_")}
 
     def drop_all(self):
-        for name in ("notes", "items", "orders", "users"):
+        for name in ("notes", "items", "orders", "users", LEDGER):
             self.sql(f"DROP TABLE IF EXISTS {name}")
 
     def shop(self, action=""):
@@ -288,7 +289,8 @@ class PostgresLocks(Helpers, PostgresCase):
 
 class Mysql(Servers, MysqlCase):
     def grant_rows(self, user, privileges):
-        self.become(user, privileges, on="*")
+        self.become(user, privileges, on="users")
+        self.sql(";".join(f"GRANT {privileges} ON shop.{name} TO {user}" for name in self.tables()))
 
 
 class Sqlite(Together, SqliteCase):
