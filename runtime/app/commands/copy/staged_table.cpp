@@ -183,7 +183,8 @@ Result<void> StagedTable::begin_without_rows(const LoadPlan& plan) {
   const CopyOptions& options = job_.options;
   const SelectedFiles selection = plan.selection.value_or(SelectedFiles());
   // A file without bytes has no columns from which to create a table.
-  const bool is_complete = (plan.has_columns || (options.replace && table_.is_present())) && selection.held.empty() && selection.unfinished.empty();
+  const bool is_complete =
+      (plan.has_columns || (options.replace && table_.is_present())) && selection.held.empty() && selection.unfinished.empty();
   // Among several tables, a header alone stands for an empty one.
   const bool is_empty_table = has_siblings() && is_complete && (options.replace || !table_.is_present());
   if (!is_empty_table && options.replace && options.round.empty() && table_.may_have_rows())

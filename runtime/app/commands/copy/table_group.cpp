@@ -51,6 +51,9 @@ std::vector<TableGroup::Failure> TableGroup::publish(Loads loads, bool isolates_
   }
   if (rest.empty()) return {};
   if (!response) return {Failure{.error = response.error(), .is_outcome_unknown = states.empty()}};
+  Error error = copy_failure("destination", "load.refused", parsed_as<std::string>(value_field(refusal, "text")),
+                             endpoints_.with_options(endpoints_.sink(), parsed_as<std::string>(value_field(refusal, "hint"))));
+  if (loads.size() > 1 && states.empty()) return {Failure{.error = std::move(error), .is_outcome_unknown = true}};
   if (loads.size() > 1 && (isolates_refusals || value_field(refusal, "is_too_large") == true)) {
     std::vector<Failure> failures;
     for (const Loads half : {Loads(rest).first(rest.size() / 2), Loads(rest).subspan(rest.size() / 2)}) {
@@ -58,13 +61,9 @@ std::vector<TableGroup::Failure> TableGroup::publish(Loads loads, bool isolates_
     }
     return failures;
   }
-  const std::string hint = endpoints_.with_options(endpoints_.sink(), parsed_as<std::string>(value_field(refusal, "hint")));
   const std::size_t position = number_or_zero(refusal, "position");
   const bool has_culprit = (loads.size() == 1 || !value_field(refusal, "position").is_null()) && position < loads.size();
-  return {Failure{.error = copy_failure("destination", "load.refused", parsed_as<std::string>(value_field(refusal, "text")), hint),
-                  .load = has_culprit ? loads[position] : nullptr,
-                  .is_refusal = true,
-                  .is_outcome_unknown = false}};
+  return {Failure{.error = std::move(error), .load = has_culprit ? loads[position] : nullptr, .is_refusal = true}};
 }
 
 Result<void> TableGroup::forget(Loads loads) {
