@@ -103,7 +103,7 @@ std::string& SheetCells::begin_cell(CellPlace place) {
 void SheetCells::end_cell(StoredKind kind, bool passes_for_value) {
   if (text_.size() == cell_offset_ && kind < StoredKind::kError) return;
   if (text_.size() > kSheetRowBytesMax) refuse(place_.row, "has more than the limit of 8 MiB of text");
-  has_values_ = has_values_ || kind < StoredKind::kError;
+  if (kind < StoredKind::kError) ++values_;
   entries_.push_back({static_cast<std::uint32_t>(cell_offset_), static_cast<std::uint32_t>(text_.size() - cell_offset_),
                       static_cast<std::uint16_t>(place_.column), kind, passes_for_value ? kPassesForValueFlag : std::uint8_t{0}});
 }

@@ -52,7 +52,9 @@ class SheetCells {
 
   // Ends the last row. The functions below need that.
   void finish();
-  [[nodiscard]] bool has_values() const { return has_values_; }
+  // The cells that are not null.
+  [[nodiscard]] std::uint64_t values() const { return values_; }
+  [[nodiscard]] bool has_values() const { return values_ > 0; }
   // Visits each row that has cells in the range, with these cells from left to right.
   void scan(const CellRange& range, const std::function<void(std::uint32_t row, std::span<const StoredCell> cells)>& visit);
 
@@ -92,7 +94,7 @@ class SheetCells {
   std::string text_;
   std::uint32_t stored_row_ = 0;  // the last one
   std::uint64_t scanned_bytes_ = 0;
-  bool has_values_ = false;
+  std::uint64_t values_ = 0;
 };
 
 }  // namespace sluice::containers

@@ -73,14 +73,19 @@ void SheetChoices::add_workbook(const std::string& shown, const std::vector<std:
   workbooks_.push_back({shown, listed.empty() ? "no sheets" : listed, has_choice});
 }
 
+void SheetChoices::note_empty_sheet(const std::string& value, const std::string& workbook) {
+  if (empty_sheet_.empty())
+    empty_sheet_ = fmt::format("--sheet {}: the sheet has not even a header in {}", value, readers::without_directory(workbook));
+}
+
 void SheetChoices::refuse(const std::string& value, const std::string& cause) {
   if (problem_.empty()) problem_ = fmt::format("--sheet {}: {}", value, cause);
 }
 
-std::string SheetChoices::problem(bool needs_workbook, const std::function<bool(const std::string&)>& is_excluded) const {
+std::string SheetChoices::problem(bool adds_files, const std::function<bool(const std::string&)>& is_excluded) const {
   if (!problem_.empty() || values_.empty()) return problem_;
   const auto first = std::ranges::find_if_not(workbooks_, is_excluded, &Workbook::shown);
-  if (first == workbooks_.end()) return needs_workbook ? "--sheet needs an Excel workbook, and the input has none" : "";
+  if (first == workbooks_.end()) return adds_files ? "" : "--sheet needs an Excel workbook, and the input has none";
   if (const auto unknown = std::ranges::find(values_, false, &Value::has_sheet); unknown != values_.end())
     return fmt::format("--sheet {} names no sheet; {} has {}", unknown->text, readers::without_directory(first->shown), first->sheets);
   for (const Workbook& workbook : workbooks_) {
@@ -88,7 +93,7 @@ std::string SheetChoices::problem(bool needs_workbook, const std::function<bool(
     return fmt::format("no --sheet names a sheet of {}, which has {}; add one, or leave this workbook out of the source",
                        readers::without_directory(workbook.shown), workbook.sheets);
   }
-  return "";
+  return adds_files ? "" : empty_sheet_;
 }
 
 }  // namespace sluice::containers

@@ -43,10 +43,12 @@ class SheetChoices {
   [[nodiscard]] std::optional<SheetChoice> take(std::size_t index, NameMatch match);
 
   void add_workbook(const std::string& shown, const std::vector<std::string>& sheets, bool has_choice);
+  void note_empty_sheet(const std::string& value, const std::string& workbook);
   void refuse(const std::string& value, const std::string& cause);
 
-  // The first error, or "". Each value needs a sheet in some workbook, and each workbook needs a value.
-  [[nodiscard]] std::string problem(bool needs_workbook, const std::function<bool(const std::string&)>& is_excluded) const;
+  // The first error, or "". Each value needs a sheet in some workbook, and each workbook needs a value. A load that `adds_files`
+  // may find no workbook today, or an empty sheet.
+  [[nodiscard]] std::string problem(bool adds_files, const std::function<bool(const std::string&)>& is_excluded) const;
 
  private:
   struct Value {
@@ -62,6 +64,7 @@ class SheetChoices {
   std::vector<Value> values_;
   std::vector<Workbook> workbooks_;
   std::string problem_;
+  std::string empty_sheet_;  // the problem of the first one
 };
 
 }  // namespace sluice::containers

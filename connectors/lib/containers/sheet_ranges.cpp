@@ -11,6 +11,8 @@ namespace sluice::containers {
 namespace {
 
 constexpr std::size_t kDeclaredTablesMax = 1000;
+// Even a small table can have that many titles and notes around it.
+constexpr std::uint64_t kRemarkCellsMax = 50;
 
 struct LeftOutCells {
   std::uint64_t count = 0;
@@ -41,12 +43,12 @@ std::string totals_note(const DeclaredTable& table) {
                        : fmt::format("Rows {} to {} have the totals of the Excel table {:?}, and are left out.", first, last, table.name);
 }
 
-bool has_values_in(SheetCells& cells, const CellRange& range) {
-  bool has_values = false;
+std::uint64_t count_values(SheetCells& cells, const CellRange& range) {
+  std::uint64_t count = 0;
   cells.scan(range, [&](std::uint32_t /*row*/, std::span<const StoredCell> found) {
-    has_values = has_values || !std::ranges::all_of(found, &StoredCell::is_null);
+    count += static_cast<std::uint64_t>(std::ranges::count(found, false, &StoredCell::is_null));
   });
-  return has_values;
+  return count;
 }
 
 SheetRange range_of_table(const DeclaredTable& table) {
@@ -64,13 +66,21 @@ std::vector<SheetRange> default_ranges(const SheetHead& head, SheetCells& cells)
                          "Name the ranges that you need with --sheet.");
   }
   std::vector<SheetRange> ranges;
+  std::uint64_t inside = 0;
   for (const DeclaredTable& table : head.tables) {
-    // The first row nearly always has the header.
-    const CellRange data = without_totals(table);
-    if (has_values_in(cells, {data.first, {data.first.row, data.last.column}}) || has_values_in(cells, data))
-      ranges.push_back(range_of_table(table));
+    const std::uint64_t values = count_values(cells, without_totals(table));
+    if (values > 0) ranges.push_back(range_of_table(table));
+    inside += values;
   }
   std::ranges::sort(ranges, {}, [](const SheetRange& range) { return std::pair(range.table->range.first, range.table); });
+  // A table may be only the list for a drop-down, or a script may have appended rows without extending it.
+  if (!ranges.empty() && cells.values() > inside + std::max(inside, kRemarkCellsMax)) {
+    const SheetRange first = std::move(ranges.front());
+    ranges.assign(1, {});
+    ranges.front().request.facts.notes.push_back(fmt::format(
+        "The whole sheet is loaded{}, because most of its cells lie outside the Excel table {:?}; --sheet can name that table's range, {}.",
+        first.table->totals_rows > 0 ? " with any totals" : "", first.table->name, first.request.range.bounds.text()));
+  }
   for (SheetRange& range : ranges) range.suffix = ranges.size() > 1 ? '_' + range.table->name : "";
   if (ranges.empty()) ranges.emplace_back();
   return ranges;
@@ -136,6 +146,7 @@ void note_left_out_cells(std::vector<SheetRange>& ranges, SheetCells& cells, Wor
 std::vector<SheetRange> ranges_of_sheet(const SheetHead& head, const std::vector<SheetChoice>& choices, SheetCells& cells,
                                         Workspace& space) {
   std::vector<SheetRange> ranges = choices.empty() ? default_ranges(head, cells) : std::vector<SheetRange>();
+  const auto unnamed = std::ranges::count(choices, "", &SheetChoice::table);
   for (const SheetChoice& choice : choices) {
     std::vector<SheetRange> own = choice.range ? std::vector{range_of_choice(head, *choice.range)} : default_ranges(head, cells);
     if (own.size() > 1 && !choice.table.empty()) {
@@ -150,8 +161,8 @@ std::vector<SheetRange> ranges_of_sheet(const SheetHead& head, const std::vector
       };
       if (const auto other = std::ranges::find_if(ranges, repeats_rows); other != ranges.end())
         space.choices->refuse(choice.text, fmt::format("it overlaps --sheet {} in the same table; keep one of them", other->choice->text));
-      if (choices.size() > 1)
-        range.suffix += choice.text.substr(choice.name_size, choice.text.find('=', choice.name_size) - choice.name_size);
+      // The ledger of a table knows its rows by the name, so a range is part of it only if it also names the table.
+      if (choice.table.empty() && unnamed > 1) range.suffix += choice.text.substr(choice.name_size);
       ranges.push_back(std::move(range));
     }
   }

@@ -66,6 +66,7 @@ void WorkbookWriter::write_chosen_sheets() {
       if (!choices.empty()) write_sheet(*sheet, choices);
       continue;
     }
+    if (!choices.empty()) space_.choices->note_empty_sheet(choices.front().text, shown_);
     inputs_.push_back({.shown = fmt::format("{}/{}", shown_, as_member_name(names_[number])),
                        .unreadable = sheet != nullptr ? "the sheet is empty" : "--sheet does not select it"});
   }
@@ -73,10 +74,10 @@ void WorkbookWriter::write_chosen_sheets() {
   space_.choices->add_workbook(shown_, names_, has_choice);
 }
 
-std::string WorkbookWriter::unused_member_name(const std::string& wanted) {
+std::string WorkbookWriter::unused_member_name(const std::string& wanted, const std::string& table) {
   const std::string base = as_member_name(wanted);
-  std::size_t& uses = member_uses_[base];
-  return ++uses == 1 ? base : unused_member_name(fmt::format("{}_{}", base, uses));
+  std::size_t& uses = member_uses_[{table, base}];
+  return ++uses == 1 ? base : unused_member_name(fmt::format("{}_{}", base, uses), table);
 }
 
 void WorkbookWriter::write_sheet(Sheet& sheet, const std::vector<SheetChoice>& choices) {
@@ -89,7 +90,7 @@ void WorkbookWriter::write_sheet(Sheet& sheet, const std::vector<SheetChoice>& c
     request.facts.is_chosen = choice != nullptr && choice->name_size > 0;
     request.facts.table = choice != nullptr ? choice->table : "";
     request.facts.unchosen = unchosen_;
-    const std::string shown = fmt::format("{}/{}", shown_, unused_member_name(sheet.head.name + range.suffix));
+    const std::string shown = fmt::format("{}/{}", shown_, unused_member_name(sheet.head.name + range.suffix, request.facts.table));
     std::optional<readers::SurveyInput> input = write_range(sheet.cells, std::move(request), shown, space_);
     if (choice != nullptr && choice->range && (!input || (choice->range->names_first_row && input->sheet->first_row == 0))) {
       const std::string book = readers::without_directory(shown_);

@@ -54,15 +54,15 @@ class WorkbookWriter {
 
   void write_chosen_sheets();
   void write_sheet(Sheet& sheet, const std::vector<SheetChoice>& choices);
-  [[nodiscard]] std::string unused_member_name(const std::string& wanted);
+  [[nodiscard]] std::string unused_member_name(const std::string& wanted, const std::string& table);
 
   std::string shown_;
   bool counts_from_1904_;
   Workspace& space_;
   std::vector<std::string> names_;  // of all sheets
   std::set<std::string> sheet_members_;
-  std::map<std::string, std::size_t> member_uses_;
-  std::vector<Candidate> candidates_;  // one for each choice
+  std::map<std::pair<std::string, std::string>, std::size_t> member_uses_;  // by the table that --sheet gives, and the name
+  std::vector<Candidate> candidates_;                                       // one for each choice
   std::vector<std::string> unchosen_;
   std::vector<readers::SurveyInput> inputs_;
 };

@@ -36,6 +36,7 @@ std::shared_ptr<const SheetFacts> read_sheet_facts(JsonValue sheet) {
   facts->cells_below = sheet["cells_below"].text();
   facts->name = sheet["name"].text();
   facts->is_chosen = sheet["is_chosen"].as_bool() == true;
+  facts->has_siblings = sheet["has_siblings"].as_bool() == true;
   facts->table = sheet["table"].text();
   for (const JsonValue name : sheet["unchosen"]) facts->unchosen.emplace_back(name.text());
   return facts;

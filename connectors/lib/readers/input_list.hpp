@@ -41,6 +41,7 @@ struct SheetFacts {
   std::string name = {};                   // of the sheet, as that option takes it
   bool is_chosen = false;                  // the option has this name
   std::string table = {};                  // as the option gives it. The command sets it for other sheets too.
+  bool has_siblings = false;               // the command loads other sheets too, which a --sheet would leave out
   std::vector<std::string> unchosen = {};  // the workbook's sheets that the option leaves out, named as in the last part of `shown`
 
   [[nodiscard]] std::string to_json() const;

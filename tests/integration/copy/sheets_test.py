@@ -90,6 +90,19 @@ class Kinds(SheetHelpers):
         self.book(workbook(s=[["id", "spent", "rest"], [2, hours(1), hours(48)]]), "--upsert", "--key", "id")
         self.assertEqual(self.seconds("sum(spent) + sum(rest)"), [74 * 3600])
 
+    def test_the_type_of_durations_suits_later_days(self):
+        self.book(workbook(s=[["id", "spent"], [1, hours(30)], [2, "ill"]]))
+        self.book(workbook(s=[["id", "spent"], [1, hours(30)]]), "--replace")
+        self.book(workbook(s=[["id", "spent"], [2, styled(0.25, TIME)]]), "--append")
+        self.book(workbook(s=[["id", "spent", "rest"], [3, None, None]]), "--append")
+        self.book(workbook(s=[["id", "rest"], [4, hours(40)], [5, hours(100)]]), "--append")
+        self.assertEqual(self.seconds("sum(spent) + max(rest)"), [136 * 3600])
+
+    def test_a_column_of_another_unit_takes_no_seconds(self):
+        self.sql("CREATE TABLE t (id int, spent numeric(10,2))")
+        self.write("t.xlsx", workbook(s=[["id", "spent"], [1, hours(37.5)]]))
+        self.assertIn("spent", self.refusal("t.xlsx", self.url).partition("error")[2])
+
     def test_a_stray_cell_adds_one_column(self):
         rows = rows_of([["id", None, "v"], [1, None, "a"], [2, None, "b"]]) + '<row r="200"><c r="XFD200"><v>7</v></c></row>'
         result = self.book(archive(parts({"s": rows})))
@@ -122,8 +135,6 @@ class Postgres(Kinds, PostgresCase):
         rows = [["exact", "spent", "shown", "opens"], [1.1 * 3, hours(37.5), hours(37.5), hours(8)]]
         self.book(workbook(s=rows), "--sheet", "s=hr.t")
         self.assertEqual(self.sql("TABLE hr.t"), "3.3000000000000003|37:30:00|37:30:00|08:00:00")
-        self.sql("CREATE TABLE t (spent numeric)")
-        self.assertIn("spent", self.refusal("t.xlsx", self.url).partition("error")[2])
 
     def test_a_stopped_load_resumes_only_with_its_ranges(self):
         self.sql("""CREATE TABLE b (id int, v text); CREATE TABLE gate (); INSERT INTO gate DEFAULT VALUES;
@@ -177,6 +188,18 @@ class Rules(SheetHelpers, SqliteCase):
         self.assertEqual(self.sql('SELECT amount, city, "2026" FROM Sheet1_Items, Sheet1_Cities, Sheet1_Years'), "10|Oslo|2")
         self.assertIn("3 Excel tables", self.refusal("t.xlsx", self.url, "--sheet", "Sheet1=t", code=2))
 
+    def test_a_small_declared_table_does_not_displace_the_data(self):
+        rows = [["id", "v", None, "choices"], [0, "a", None, "a"], *([n, "a"] for n in range(1, 40))]
+        result = self.book(declared(rows, table("Choices", "D1:D2")))
+        self.assertEqual(self.sql("SELECT count(id) FROM t"), "40")
+        self.assertRegex(result["plan"]["notes"][0], "whole sheet.*Choices.*D1:D2")
+
+    def test_another_option_repeats_no_rows(self):
+        book = workbook(s=[["a", "b", None, "c"], [1, 2, None, 3], [4, 5, None, 6]])
+        for options in (["s!A1:B2=t"], ["s!A1:B2=t", "--sheet", "s!D1:D=u"], ["s!A1:B=t", "--sheet", "s!D1:D=u"]):
+            self.book(book, "--new-files", "--sheet", *options)
+        self.assertEqual((self.sql("SELECT a FROM t ORDER BY a"), self.sql("SELECT c FROM u ORDER BY c")), ("1\n4", "3\n6"))
+
     def test_a_range_overrides_a_declared_table(self):
         book = declared([*ITEMS, ["Sum", 30], ["lamp", 5]], table("Items", "A1:B4", totals=1))
         self.assertEqual(self.printed(book, "--sheet", "Sheet1!A1:B")[3:], ["lamp,5"])
@@ -214,7 +237,7 @@ class Rules(SheetHelpers, SqliteCase):
         self.assertEqual((self.loaded(), self.work_directories()), ([], []))
 
     def test_a_wrong_option_is_a_usage_error(self):
-        self.write("t.xlsx", workbook(Orders=REPORT, Items=ITEMS))
+        self.write("t.xlsx", workbook(Orders=REPORT, Items=ITEMS, Cleared=[]))
         self.write("t.csv", "id\n1\n")
         self.write("in/a.xlsx", workbook(Orders=REPORT))
         self.write("in/b.xlsx", workbook(Items=ITEMS))
@@ -226,6 +249,7 @@ class Rules(SheetHelpers, SqliteCase):
                 ("t.xlsx", ["Orders=sluice_x"], "cannot name a table"), ("t.xlsx", ["Orders=items", "--sheet", "Items"], "two tables"),
                 ("t.xlsx", ["Orders!A3:B=t", "--sheet", "Orders!A3:B5=t"], "overlaps"), ("t.xlsx", ["Orders=a", "--table", "b"], "--table b"),
                 ("t.xlsx", ["Orders=a", "--sheet", "Items=b", "--one-table"], "--one-table"), ("t.xlsx", ["Orders", "--save", "job"], "--save"),
+                ("t.xlsx", ["Orders", "--sheet", "Cleared", "--replace"], "not even a header"),
                 ("t.csv", ["Orders"], "needs an Excel workbook"), ("in", ["Orders"], "no --sheet names a sheet of b.xlsx")):
             with self.subTest(options):
                 self.assertIn(cause, self.refusal(source, self.url, "--sheet", *options, code=2))
@@ -294,7 +318,7 @@ class Rules(SheetHelpers, SqliteCase):
         self.assertEqual(sorted(out.split()[1:]), ["1,0.666666666666667", "2,0.000033", "3,1234567890123456.5", "4,0.12345678901234567"])
 
     def test_a_word_among_durations_is_named(self):
-        plan = self.book(workbook(s=[["id", "spent"], [1, hours(30)], [2, "ill"], [3, hours(2)]]))["plan"]
+        plan = self.book(workbook(s=[["id", "spent"], [1, hours(30)], [2, "ill"], [3, hours(2)], [4, 0]]))["plan"]
         self.assertEqual((plan["columns"][1]["type"], plan["columns"][1]["note"]), ("string", 'text because of "ill" in line 3 of s'))
 
 

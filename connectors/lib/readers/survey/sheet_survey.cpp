@@ -63,7 +63,8 @@ std::string note_on_odd_rows(const SheetFacts& sheet, const ChosenLayout& chosen
   if (!chosen.has_header || odd.range_end.empty()) return note + '.';
   const std::string table = sheet.table.empty() || sheet.table == sheet.name ? "" : '=' + sheet.table;
   const std::string option = fmt::format("{}!{}{}{}{}", sheet.name, odd.first_column, chosen.layout.top_lines, odd.range_end, table);
-  return fmt::format("{}; pass --sheet {} to leave {} out.", note, quoted_for_shell(option), is_one ? "it" : "them");
+  return fmt::format("{}; pass --sheet {} to leave {} out{}.", note, quoted_for_shell(option), is_one ? "it" : "them",
+                     sheet.has_siblings ? ", and a --sheet for each other sheet that you need" : "");
 }
 
 SheetPass::SheetPass(const SheetFacts& sheet, const std::vector<std::string>& names)

@@ -154,7 +154,7 @@ class TableSurvey {
       const auto of_sheets = columns_.of_sheets.find(i);
       const SheetColumn sheet = of_sheets != columns_.of_sheets.end() ? of_sheets->second : SheetColumn{.has_name = true};
       verdict.spelling.is_plain = verdict.spelling.is_plain && !sheet.has_long_number;
-      if (sheet.has_duration && verdict.type.kind == TypeKind::kString && verdict.forced_by.empty()) verdict.forced_by = sheet.other_cell;
+      if (sheet.has_duration && verdict.type.kind == TypeKind::kString && !sheet.other_cell.empty()) verdict.forced_by = sheet.other_cell;
       columns.push_back(column_json(columns_.names[i], columns_.surveys[i], verdict, sheet));
     }
     std::vector<std::string> notes(notes_.size());

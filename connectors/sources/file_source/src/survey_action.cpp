@@ -97,8 +97,7 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
                       .is_unpacked = entry != nullptr && !entry->name.empty()});
   }
   std::erase_if(inputs, [&](const readers::SurveyInput& input) { return input.is_unpacked && patterns.is_excluded(input.shown); });
-  // A folder of daily files may be empty today.
-  usage_problem = choices.problem(/*needs_workbook=*/given["skips_unfinished"].as_bool() != true,
+  usage_problem = choices.problem(/*adds_files=*/given["skips_unfinished"].as_bool() == true,
                                   [&](const std::string& workbook) { return patterns.is_excluded(workbook); });
   if (readers::wants_rotated_files(arguments)) add_unmatched_files(patterns, listing, inputs);
   return inputs;

@@ -263,9 +263,10 @@ class InputChoice {
   Result<InputTables> several(std::vector<InputTable> tables) {
     if (tables.size() > 1) SLUICE_CHECK(check_destinations_differ(job_, tables));
     divide_column_options(job_.options, tables);
+    const bool has_siblings = job_.options.sheets.empty() && std::ranges::count_if(tables, has_unpacked_files) > 1;
     Table text({"TABLE", "FILES"});
     for (InputTable& table : tables) {
-      set_table_of_sheets(table, table.name);
+      set_table_of_sheets(table, table.name, has_siblings);
       report_.tables[table.name] = as_json(shown_files_of(table));
       text.add({printable(table.name), printable(listed_names(shown_files_of(table)))});
     }

@@ -205,7 +205,8 @@ class LoadPlanner {
     for (std::size_t i = 0; i < sources.size(); ++i) {
       const std::optional<std::size_t> match = matches[i];
       const ColumnFacts* const existing = match ? &table_.columns[*match] : nullptr;
-      choose_duration_type(survey_.columns[i], existing != nullptr && !existing->is_untyped ? existing : nullptr, destination_);
+      choose_duration_type(survey_.columns[i], existing != nullptr && !existing->is_untyped ? existing : nullptr,
+                           options_.replace && table_.is_ours, destination_);
       columns_.push_back({.surveyed = &survey_.columns[i],
                           .existing = existing,
                           .source = sources[i],
@@ -318,7 +319,8 @@ class LoadPlanner {
     // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
     const bool leaves_text = plan_kind(declared) == TypeKind::kString && !is_same_kind && column.surveyed->typed_by_option;
     if (options_.replace && table_.is_ours) {
-      column.is_retyped = column.is_requested ? column.type != declared : leaves_text || outgrows(column, declared);
+      column.is_retyped =
+          column.is_requested ? column.type != declared : leaves_text || column.surveyed->replaces_type || outgrows(column, declared);
     } else {
       // Text keeps the rows that the table has.
       column.is_retyped = column.is_requested && kind == TypeKind::kString && has_guessed_type(column);

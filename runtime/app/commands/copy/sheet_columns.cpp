@@ -15,14 +15,24 @@ bool is_exact_number_type(std::string_view type) {
   return type.starts_with("decimal") || type.starts_with("int");
 }
 
+bool is_time_type(std::string_view type) {
+  return type == "time" || type.starts_with("time(");
+}
+
 }  // namespace
 
-void choose_duration_type(SurveyedColumn& column, const ColumnFacts* existing, CopyAddress::Kind destination) {
+void choose_duration_type(SurveyedColumn& column, const ColumnFacts* existing, bool may_retype, CopyAddress::Kind destination) {
   using enum CopyAddress::Kind;
-  if (!column.is_duration) return;
-  const bool has_numbers = existing == nullptr || is_exact_number_type(existing->type) || is_floating_type(existing->type);
-  const bool gets_seconds = (destination == kMysql || destination == kSqlite) && has_numbers;
-  if (!gets_seconds && (destination != kPostgres || existing != nullptr)) return;
+  // Another column of numbers may count hours or days. SQLite's types cannot show more than who has created the table.
+  const bool has_seconds = existing != nullptr && (destination == kSqlite ? existing->widens && existing->type == "double"
+                                                                          : destination == kMysql && existing->type == kSecondsType);
+  // Today's cells may all have the format of a time of day.
+  column.is_duration = column.is_duration || (has_seconds && is_time_type(column.type));
+  if (!column.is_duration || (destination != kPostgres && destination != kMysql && destination != kSqlite)) return;
+  column.replaces_type =
+      may_retype && existing != nullptr && (existing->type == "string" || (is_time_type(existing->type) && !is_time_type(column.type)));
+  if (existing != nullptr && !has_seconds && !column.replaces_type) return;
+  const bool gets_seconds = destination != kPostgres;
   column.type = gets_seconds ? kSecondsType : "other";
   column.guess = gets_seconds ? "durations in seconds" : "";
   column.has_text = false;

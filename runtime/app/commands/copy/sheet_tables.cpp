@@ -55,9 +55,12 @@ bool has_chosen_sheet(const InputTable& table) {
   return std::ranges::any_of(table.files, [](const InputFile& file) { return sheet_fact(file, "is_chosen") == true; });
 }
 
-void set_table_of_sheets(InputTable& table, const std::string& name) {
+void set_table_of_sheets(InputTable& table, const std::string& name, bool has_siblings) {
   for (InputFile& file : table.files) {
-    if (boost::json::value* const sheet = file.raw.if_contains("sheet")) sheet->as_object()["table"] = name;
+    boost::json::value* const sheet = file.raw.if_contains("sheet");
+    if (sheet == nullptr) continue;
+    sheet->as_object()["table"] = name;
+    sheet->as_object()["has_siblings"] = has_siblings;
   }
 }
 

@@ -17,8 +17,8 @@ namespace sluice::app {
 // Whether --sheet has the name of one of the table's sheets.
 [[nodiscard]] bool has_chosen_sheet(const InputTable& table);
 
-// Lets the plan suggest a --sheet that loads into the table `name`.
-void set_table_of_sheets(InputTable& table, const std::string& name);
+// Lets the plan suggest a --sheet that loads into the table `name`. With `has_siblings`, that option would leave out other sheets.
+void set_table_of_sheets(InputTable& table, const std::string& name, bool has_siblings = false);
 // Adds the cells below each range of the tables. A load without new rows has no plan that would name them.
 void add_cells_below(const std::vector<InputTable>& tables, std::vector<SkippedFile>& skipped);
 

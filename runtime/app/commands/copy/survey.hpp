@@ -48,8 +48,9 @@ struct SurveyedColumn {
   bool is_missing = false;
   bool is_null = false;
   bool is_empty = false;
-  bool is_file = false;       // the column of --file-column
-  boost::json::object raw{};  // becomes the column of the source's plan
+  bool is_file = false;        // the column of --file-column
+  bool replaces_type = false;  // of the table's column; choose_duration_type() decides it
+  boost::json::object raw{};   // becomes the column of the source's plan
 };
 BOOST_DESCRIBE_STRUCT(SurveyedColumn, (),
                       (source, type, guess, forced_by, padded, code, tie, typed_by_option, has_text, has_nanoseconds, has_long_numbers,
