@@ -252,16 +252,20 @@ def main() -> None:
     options = parser.parse_args()
     parts = options.only or ("copy", "memory", "capture")
     print("| Job | Rate | CPU of the tool | CPU of MongoDB | Peak memory | Aim |\n|---|---|---|---|---|---|")
-    with Deployment() as deployment:
-        os.environ["XDG_STATE_HOME"] = deployment.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-"))
-        (source,) = deployment.replica_set("rs", 1)
-        if "capture" in parts:
+    # A child's peak memory is at least its parent's, so the copies run before the capture's events have filled this process.
+    if "copy" in parts or "memory" in parts:
+        with Deployment() as deployment:
+            os.environ["XDG_STATE_HOME"] = deployment.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-"))
+            (source,) = deployment.replica_set("rs", 1)
+            copies = Copies(options.build, source, deployment.launch(PROGRAMS / "mongod", "--dbpath=.", "--wiredTigerCacheSizeGB=1"))
+            if "copy" in parts:
+                copies.compare(options.documents, options.rounds)
+            if "memory" in parts:
+                copies.measure_memory(10 * options.documents)
+    if "capture" in parts:
+        with Deployment() as deployment:
+            (source,) = deployment.replica_set("rs", 1)
             compare_captures(options.build, source, options.changes // 1000 * 1000)
-        copies = Copies(options.build, source, deployment.launch(PROGRAMS / "mongod", "--dbpath=.", "--wiredTigerCacheSizeGB=1"))
-        if "copy" in parts:
-            copies.compare(options.documents, options.rounds)
-        if "memory" in parts:
-            copies.measure_memory(10 * options.documents)
 
 
 if __name__ == "__main__":
