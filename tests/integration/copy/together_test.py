@@ -2,6 +2,7 @@
 """The tables of one input are published together, parents first."""
 import contextlib
 import json
+import os
 import random
 import signal
 
@@ -187,6 +188,8 @@ class Together(Helpers):
         self.shop()
         for name, content in (FILES | {"items": "order_id,sku\n"}).items():
             self.write(f"in/{name}.csv", content)
+        # A recent header may still get its rows.
+        os.utime(self.root / "in/items.csv", (0, 0))
         self.follow("--replace", source="in")
         self.until(lambda: "Copied 1 row to orders" in self.log.read_text(), "the first round")
         self.assertEqual(self.state(), NEW | {"items": ""})
@@ -274,15 +277,20 @@ class Postgres(Servers, PostgresCase):
 
 
 class PostgresLocks(Helpers, PostgresCase):
+    PARTITIONS = 200
+
     @classmethod
     def setUpClass(cls):
         cls.postgres = cls.enterClassContext(PostgresServer(max_locks_per_transaction="10", max_connections="10"))
 
     def test_more_tables_than_one_transaction_can_lock(self):
-        names = [f"t_{first}{second}" for first in "abcdefghij" for second in "abcdefghij"]
-        self.sql("".join(f"CREATE TABLE {name} ({name} text); {f'CREATE INDEX ON {name} ({name});' * 30}" for name in names))
-        self.pack({name: f"{name}\nx\n" for name in names})
-        self.assertEqual(self.copy("in.zip", self.url)["tables"], dict.fromkeys(names, 1))
+        names = [f"t_{letter}" for letter in "abcdefghijklmnop"]
+        # An INSERT into a partitioned table keeps a lock on each partition that it fills.
+        for name in names:
+            self.sql(f"CREATE TABLE {name} ({name} int) PARTITION BY LIST ({name});" +
+                     "".join(f"CREATE TABLE {name}_{n} PARTITION OF {name} FOR VALUES IN ({n});" for n in range(self.PARTITIONS)))
+        self.pack({name: f"{name}\n" + "".join(f"{n}\n" for n in range(self.PARTITIONS)) for name in names})
+        self.assertEqual(self.copy("in.zip", self.url)["tables"], dict.fromkeys(names, self.PARTITIONS))
         self.assertGreater(len(set(self.sql(";".join(f"SELECT xmin FROM {name}" for name in names)).split())), 1)
         self.assert_clean()
 
