@@ -12,6 +12,7 @@ from tests.support.command_line import PROGRAM, main
 
 NOTES = [["topic", "remark"], ["total", "with tax"]]
 NOTES_CSV = "topic,remark\ntotal,with tax\n"
+PEOPLE_CSV = "id,name,city,country\n7,Ann,Oslo,NO\n"
 TIMETABLE = {"routes.txt": "route_id,route_type\n7,3\n8,3\n", "stops.txt": "stop_id,stop_name\n1,Main Street\n2,Park\n"}
 TRANSFERS = "from_stop,to_stop,kind\n"
 
@@ -240,7 +241,7 @@ class Rules(Helpers, SqliteCase):
         self.folder(files | {"day2.xlsx": workbook(Sheet1=orders(2), notes=NOTES)}, "--new-files")
         self.assertEqual(self.ids(), {"t": ["1", "2"], "notes": ["1"]})
         self.start_over()
-        people = {"people.csv": "id,name,city,country\n7,Ann,Oslo,NO\n"}
+        people = {"people.csv": PEOPLE_CSV}
         self.folder(people | {"orders.xlsx": workbook(Sheet1=orders(1))}, "--replace")
         self.folder(people | {"orders.xlsx": workbook(Sheet1=orders(2), notes=NOTES)}, "--replace")
         self.assertEqual(self.ids(), {"orders": ["2"], "people": ["7"], "notes": ["1"]})
@@ -274,8 +275,48 @@ class Rules(Helpers, SqliteCase):
         self.folder({"orders.csv": orders_csv(1), "notes.csv": NOTES_CSV})
         self.folder({"orders.csv": orders_csv(2), "notes.csv": ""}, "--append")
         self.assertEqual(self.ids(), {"orders": ["1", "2"], "notes": ["1"]})
-        self.folder({"orders.csv": orders_csv(3), "orders-2.csv": "", "notes.csv": "", "new.csv": ""}, "--replace", "--type", "v=text")
-        self.assertEqual(self.ids(), {"orders": ["3"], "notes": ["0"]})
+        self.sql("CREATE TABLE users (id int); INSERT INTO users VALUES (9)")
+        empty = dict.fromkeys(("orders-2.csv", "notes.csv", "new.csv", "users.csv"), "")
+        self.folder({"orders.csv": orders_csv(3), "people.csv": PEOPLE_CSV} | empty, "--replace", "--type", "v=text")
+        self.assertEqual(self.ids(), {"orders": ["3"], "people": ["7"], "notes": ["0"], "users": ["9"]})
+
+    def test_new_files_notice_that_the_only_file_of_a_table_has_lost_its_bytes(self):
+        files = {"orders.csv": orders_csv(1), "notes.csv": NOTES_CSV}
+        self.folder(files, "--new-files")
+        self.write("t/notes.csv", "")
+        self.assertRegex(self.finish(self.start("t", self.url, "--new-files"), 1)[1], "notes.csv: it has changed")
+        self.start_over()
+        self.folder(files, "--new-files", "--file-column", "file")
+        self.write("t/notes.csv", "")
+        self.copy("t", self.url, "--new-files", "--file-column", "file")
+        self.assertEqual(self.ids(), {"orders": ["1"], "notes": ["0"]})
+
+    def test_a_new_file_joins_its_kin_while_the_other_tables_have_no_files(self):
+        for first, second in (("orders/part-1.csv", "orders/part-2.csv"), ("orders_eu.csv", "orders_asia.csv")):
+            with self.subTest(second):
+                self.start_over()
+                self.folder({"people.csv": PEOPLE_CSV}, "--new-files")
+                table, = set(self.folder({"people.csv": PEOPLE_CSV, first: orders_csv(1)}, "--new-files")["tables"]) - {"t"}
+                self.folder({first: orders_csv(1), second: orders_csv(2)}, "--new-files")
+                self.assertEqual(self.ids(), {"t": ["7"], table: ["1", "2"]})
+        self.start_over()
+        self.folder({"people/1.csv": PEOPLE_CSV, "orders/part-1.csv": orders_csv(1)}, "--new-files")
+        self.folder({"orders/part-2.csv": orders_csv(2)}, "--new-files")
+        self.assertEqual(self.ids(), {"people": ["7"], "orders": ["1", "2"]})
+
+    def test_other_files_do_not_take_the_place_of_the_first_tables(self):
+        self.folder({"people.csv": PEOPLE_CSV}, "--new-files")
+        self.folder({"people.csv": PEOPLE_CSV, "orders_1.csv": orders_csv(1)}, "--new-files")
+        self.folder({"orders_2.csv": orders_csv(2)}, "--new-files")
+        self.folder({"notes.csv": NOTES_CSV}, "--new-files")
+        self.assertEqual(self.ids(), {"t": ["7"], "orders_1": ["1", "2"], "notes": ["1"]})
+
+    def test_a_table_with_its_own_files_is_not_moved_to_an_older_one(self):
+        files = {"people.csv": PEOPLE_CSV, "orders_1.csv": orders_csv(1)}
+        self.folder(files, "--replace")
+        self.folder(files | {"orders_2.csv": orders_csv(2)}, "--replace", "--table", "orders")
+        self.folder(files | {"orders_2.csv": orders_csv(3)}, "--replace")
+        self.assertEqual(self.ids(), {"people": ["7"], "orders_1": ["1"], "orders": ["1", "3"]})
 
 
 if __name__ == "__main__":

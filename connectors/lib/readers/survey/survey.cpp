@@ -286,7 +286,10 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   if (given["lists_versions"].as_bool() == true) return list_versions(inputs);
   if (lists_tables) {
     // A folder that has only an upload today is empty, which is no error for these loads.
-    if (given["skips_unfinished"].as_bool() == true && std::ranges::all_of(inputs, is_skipped_upload)) inputs.clear();
+    const auto has_nothing = [](const SurveyInput& input) {
+      return is_skipped_upload(input) || (input.size == 0 && input.unreadable.empty());
+    };
+    if (given["skips_unfinished"].as_bool() == true && std::ranges::all_of(inputs, has_nothing)) inputs.clear();
     try {
       return list_tables(inputs, options, given["merges"].as_bool() == true);
     } catch (const Problem& problem) {

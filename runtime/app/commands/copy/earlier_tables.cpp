@@ -9,6 +9,7 @@
 
 #include <sluice/values/storage.hpp>
 
+#include "runtime/app/commands/copy/column_names.hpp"
 #include "runtime/app/commands/copy/earlier_loads.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/input_tables.hpp"
@@ -42,6 +43,22 @@ std::string suggested_table_name(const InputFile& file, const CopyJob& job) {
   const std::size_t last = name.find_last_not_of("0123456789 _-.");
   if (!is_sheet_path(file.name) && last != std::string::npos) name.resize(last + 1);
   return input_table_name(name, job);
+}
+
+// Among several tables, a subdirectory of the SOURCE can also give the name.
+std::vector<std::string> possible_table_names(const InputFile& file, const CopyJob& job) {
+  std::vector<std::string> names{suggested_table_name(file, job)};
+  if (is_sheet_path(file.name)) return names;
+  const std::filesystem::path directory = std::filesystem::path(file.name).parent_path();
+  const std::filesystem::path source = job.source.path;
+  for (auto part = std::mismatch(directory.begin(), directory.end(), source.begin(), source.end()).first; part != directory.end(); ++part)
+    names.push_back(input_table_name(without_input_extension(part->string()), job));
+  return names;
+}
+
+std::string first_word_of_member(const InputFile& file) {
+  const std::string words = snake_case_name(member_name(file.name));
+  return is_sheet_path(file.name) ? "" : words.substr(0, words.find_first_of("_0123456789"));
 }
 
 InputTable merged_members(const std::vector<InputTable>& tables, const std::vector<std::size_t>& members) {
@@ -93,13 +110,13 @@ class EarlierNames {
 
   Result<bool> apply(std::vector<InputTable> empty) {
     const bool is_one = tables_.size() == 1;
+    if (!job_.options.replace && !selects_files(job_.options)) empty.clear();
     // A replace needs all earlier tables, and its ledger has only the files of the last load.
-    SLUICE_CHECK(ask(job_.options.replace ? std::vector<std::string>() : is_one ? std::vector{job_.table} : names_of_tables(tables_)));
+    const bool needs_all = job_.options.replace || !empty.empty();
+    SLUICE_CHECK(ask(needs_all ? std::vector<std::string>() : is_one ? std::vector{job_.table} : names_of_tables(tables_)));
     SLUICE_CHECK(is_one ? name_only_table() : name_several_tables());
-    if (job_.options.replace) {
-      add_emptied_tables(std::move(empty));
-      note_unchanged_tables();
-    }
+    SLUICE_CHECK(add_emptied_tables(std::move(empty)));
+    if (job_.options.replace) note_unchanged_tables();
     return !is_whole_;
   }
 
@@ -133,8 +150,9 @@ class EarlierNames {
     }
     for (std::size_t i = 0; i < tables_.size(); ++i) {
       const std::string own = table_key(tables_[i].name);
+      if (owners[i].contains(own)) continue;
       for (const std::string& key : owners[i]) {
-        if (key == whole_ || (own == whole_ && owners[i].contains(whole_)) || is_taken(key)) continue;
+        if (key == whole_ || is_taken(key)) continue;
         // The user may have loaded the whole directory into a table of another name.
         if (!key.starts_with(own) && (tables_.size() == 1 || heirs[key] > 1 || loads_.files.has(own))) continue;
         tables_[i].name = loads_.files.tables().at(key).name;
@@ -206,7 +224,7 @@ class EarlierNames {
     };
     add(tables_.front().name);
     for (const InputFile& file : tables_.front().files) {
-      add(suggested_table_name(file, job_));
+      std::ranges::for_each(possible_table_names(file, job_), add);
       add(input_table_name(member_name(file.name), job_));
     }
     std::set<std::string> names;
@@ -215,13 +233,15 @@ class EarlierNames {
   }
 
   Result<void> name_only_table() {
-    if (was_whole() && loads_.files.tables().empty() && !existing_namesakes().empty()) SLUICE_CHECK(ask({}));
+    const bool is_unlike_whole = was_whole() && !tables_.front().columns.empty() && fit_with(loads_.whole) == ColumnFit::kNone;
+    if (was_whole() && loads_.files.tables().empty() && (is_unlike_whole || !existing_namesakes().empty())) SLUICE_CHECK(ask({}));
     if (!was_whole()) restore_names();
-    std::map<std::string, std::vector<InputFile>> parts = files_by_earlier_table();
+    std::map<std::string, std::vector<InputFile>> parts = files_by_earlier_table(loads_.was_several || is_unlike_whole);
     const std::size_t known = parts.size() - parts.count("");
     const bool keeps_own = !was_whole() && loads_.files.has(table_key(tables_.front().name));
     const bool has_other_table = known > parts.count(whole_);
-    if (has_other_table && (known > 1 || was_whole() || (loads_.was_several && !keeps_own))) {
+    const bool is_new_table = is_unlike_whole && known == 0 && !parts.empty();
+    if (is_new_table || (has_other_table && (known > 1 || was_whole() || (loads_.was_several && !keeps_own)))) {
       divide(std::move(parts));
       return {};
     }
@@ -229,19 +249,25 @@ class EarlierNames {
     return is_whole_ && !was_whole() ? check_namesakes() : Result<void>();
   }
 
-  // The key is empty for the files whose table is unknown.
-  [[nodiscard]] std::map<std::string, std::vector<InputFile>> files_by_earlier_table() const {
+  // The key is empty for the files whose table is unknown. The result is empty if the SOURCE has had no table but the whole one.
+  [[nodiscard]] std::map<std::string, std::vector<InputFile>> files_by_earlier_table(bool goes_by_name) const {
     std::set<std::string> others;
     for (const auto& [key, table] : loads_.files.tables()) {
       if (key != whole_ && !loads_.files.share_files(key, whole_)) others.insert(key);
     }
-    const bool goes_by_name = loads_.was_several || (was_whole() && fit_with(loads_.whole) == ColumnFit::kNone);
     const auto table_of = [&](const InputFile& file) -> std::string {
       const std::set<std::string> owners = loads_.files.owners_of(file);
       if (owners.contains(whole_)) return whole_;
       if (owners.size() == 1 && others.contains(*owners.begin())) return *owners.begin();
-      const std::string key = table_key(suggested_table_name(file, job_));
-      return goes_by_name && others.contains(key) ? key : "";
+      if (!goes_by_name) return "";
+      for (const std::string& name : possible_table_names(file, job_)) {
+        if (others.contains(table_key(name))) return table_key(name);
+      }
+      // orders_1.csv has named the table for orders_2.csv.
+      const std::string series = table_key(suggested_table_name(file, job_));
+      const auto is_of_series = [&](const std::string& key) { return key.substr(0, key.find_last_not_of("_0123456789") + 1) == series; };
+      return !is_sheet_path(file.name) && std::ranges::count_if(others, is_of_series) == 1 ? *std::ranges::find_if(others, is_of_series)
+                                                                                           : "";
     };
     std::map<std::string, std::vector<InputFile>> parts;
     if (others.empty()) return parts;
@@ -256,8 +282,15 @@ class EarlierNames {
     std::map<std::string, std::string> names{{whole_, job_.table}};
     for (const auto& [key, table] : loads_.files.tables()) names.emplace(key, table.name);
     const auto unknown = parts.extract("");
+    // As among several tables, a new file joins the similar ones that start with the same word.
+    std::map<std::string, std::set<std::string>> by_first_word;
+    for (const auto& [key, files] : parts) {
+      for (const InputFile& file : files) by_first_word[first_word_of_member(file)].insert(key);
+    }
+    by_first_word.erase("");
     for (const InputFile& file : unknown.empty() ? std::vector<InputFile>() : unknown.mapped()) {
-      const std::string name = fits_whole ? job_.table : suggested_table_name(file, job_);
+      const std::set<std::string>& kin = by_first_word[first_word_of_member(file)];
+      const std::string name = kin.size() == 1 ? names.at(*kin.begin()) : fits_whole ? job_.table : suggested_table_name(file, job_);
       parts[names.emplace(table_key(name), name).first->first].push_back(file);
     }
     model.files.clear();
@@ -286,19 +319,32 @@ class EarlierNames {
                              "Name the table with --table, or grant SELECT, INSERT and DELETE on sluice_load_files."));
   }
 
-  void add_emptied_tables(std::vector<InputTable> empty) {
-    const bool is_several = tables_.size() > 1;
+  // Whether this SOURCE has filled the table. A placeholder without bytes must not empty the user's table of its name.
+  Result<bool> has_filled(const std::string& table) {
+    const std::string key = table_key(table);
+    if (!loads_.is_ledger_denied()) return loads_.files.has(key);
+    if (is_whole_ || key == whole_ || !loads_.existing.contains(key)) return false;
+    SLUICE_TRY(const TableFacts facts, describe_neighbour(console_, job_, work_, table));
+    if (!facts.is_ours) note_resemblance(facts.name);
+    return facts.is_ours;
+  }
+
+  // A load that skips known files treats such a file as a changed one.
+  Result<void> add_emptied_tables(std::vector<InputTable> empty) {
     for (InputTable& table : empty) {
       const std::set<std::string> owners = loads_.files.owners_of(table);
+      if (owners.size() != 1 && !job_.options.replace) continue;
       table.name = owners.size() == 1 ? loads_.files.tables().at(*owners.begin()).name : input_table_name(table.name, job_);
-      const std::string key = table_key(table.name);
-      if (is_taken(key) || !(loads_.files.has(key) || (is_several && key != whole_ && loads_.existing.contains(key)))) continue;
+      if (is_taken(table_key(table.name)) || noted_.contains(table_key(table.name))) continue;
+      SLUICE_TRY(const bool is_filled, has_filled(table.name));
+      if (!is_filled) continue;
       if (is_whole_ && job_.input.lacks_name) continue;
       if (std::exchange(is_whole_, false)) tables_.front().name = job_.table;
       table.source_path = job_.source.path;
       table.is_named_by_file = true;
       tables_.push_back(std::move(table));
     }
+    return {};
   }
 
   void note_unchanged_tables() {

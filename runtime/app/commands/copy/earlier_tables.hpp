@@ -11,7 +11,7 @@ namespace sluice::app {
 
 // An input with one table gives it its own name, and an input with several names them after their members. When members come and go,
 // this renames, merges or divides `tables`, so that their rows go where earlier loads have put them. It fails if it cannot tell where.
-// A replace gains those of `empty`, the files without bytes, whose tables it must empty. `skipped` gains the tables that stay unchanged.
+// `tables` gains those of `empty`, the files without bytes, that have had rows. `skipped` gains the tables that stay unchanged.
 // Returns whether the only one of `tables` is named after its files instead of the input.
 [[nodiscard]] Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, const WorkDirectory& work,
                                                std::vector<InputTable>& tables, std::vector<InputTable> empty,
