@@ -22,6 +22,7 @@ FILES = {
 DETECTED = {
     "missing": ({"a.csv": "id,mass\n1,9.5\n2,NA\n3,10.5\n"}, "max(mass)", "10.5", "NA"),
     "listed": ({"a.json": '{"count":2,"results":[{"id":1},{"id":2}]}\n'}, "count(*)", "2", "1"),
+    "blank": ({"a.csv": "id,note,n\n1,,5\n2,,6\n"}, "to_json(min(t::text))", '"(1,5)"', '"(1,5)"'),
     "quoted": ({"a.json": '[{"id":1,"zip":10115},{"id":2,"zip":"01067"}]'}, "pg_typeof(min(zip))", "text", "bigint"),
     "parted": ({"a.jsonl": '{"id":1,"day":"2026-03-01"}\n{"id":2,"day":"unknown"}\n', "b.jsonl": '{"id":3,"day":"2026-03-02"}\n'},
                "max(day)", "unknown", "2026-03-02"),

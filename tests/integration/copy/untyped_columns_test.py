@@ -9,6 +9,8 @@ from tests.integration.copy.workbooks import DATE, DURATION, styled, workbook
 from tests.support.command_line import PROGRAM, main
 
 MONDAY, TUESDAY = "id,v\n1,\n", "id,v\n2,9.5\n3,10.5\n"
+# A column that is always null is left out. This one must exist for its empty string.
+QUOTED = 'id,v\n1,""\n'
 
 
 class Untyped(DailyHelpers):
@@ -26,8 +28,7 @@ class Untyped(DailyHelpers):
                               (["--append", "--bad-rows", "bad.jsonl"], 3)):
             with self.subTest(options):
                 self.sql("DROP TABLE IF EXISTS t")
-                self.assertIn("no values yet", self.note(self.load(MONDAY, "--table", "t", *options, name="monday.csv")))
-                self.assertEqual(self.sql("SELECT count(*), count(v) FROM t"), "1|0")
+                self.assertIn("no values yet", self.note(self.load(QUOTED, "--table", "t", *options, name="monday.csv")))
                 summary = self.load(TUESDAY, "--table", "t", *options, name="tuesday.csv")
                 self.assertEqual((self.largest(), self.sql("SELECT count(*) FROM t"), summary["warnings"]), ("10.5", str(rows), []))
         self.assert_clean()
@@ -35,7 +36,7 @@ class Untyped(DailyHelpers):
     def test_a_follow_chooses_the_type(self):
         self.write("t/monday.csv", MONDAY)
         self.follow()
-        self.arrives("1|")
+        self.until(lambda: "t" in self.tables(), "the table")
         self.deliver("t/tuesday.csv", TUESDAY)
         self.arrives("1|\n2|9.5\n3|10.5")
         self.stop()
@@ -45,8 +46,9 @@ class Untyped(DailyHelpers):
         for name, first, second in (("t.xlsx", workbook(s=[["id", "v"], [1, None]]), workbook(s=[["id", "v"], [2, 9.5], [3, 10.5]])),
                                     ("t.jsonl", '{"id":1,"v":null}\n', '{"id":2,"v":9.5}\n{"id":3,"v":10.5}\n'),
                                     ("t.json", '[{"v":null}]', '[{"v":9.5},{"v":10.5}]'),
+                                    ("t.csv", MONDAY, TUESDAY),
                                     ("t.csv", '"id","v"\n"1",""\n', '"id","v"\n"2","9.5"\n"3","10.5"\n')):
-            with self.subTest(name):
+            with self.subTest(first):
                 self.sql("DROP TABLE IF EXISTS t")
                 for content in (first, first, second):
                     self.load(content, "--append", name=name)
@@ -61,7 +63,8 @@ class Untyped(DailyHelpers):
         self.load(later, name="t.xlsx")
         fresh = types(), self.rows()
         self.sql("DROP TABLE t")
-        self.load(workbook(s=[names, [1]]), name="t.xlsx")
+        self.write("in.xlsx", workbook(t=[names], people=[["name", "age"], ["Ann", 3]]))
+        self.copy("in.xlsx", self.url)
         self.sql("CREATE VIEW seen AS SELECT id, amount FROM t; CREATE INDEX by_id ON t (id)")
         self.load(later, "--append", name="t.xlsx")
         self.assertEqual((types(), self.sql("SELECT * FROM t WHERE id = 2")), fresh)
@@ -73,9 +76,9 @@ class Untyped(DailyHelpers):
             with self.subTest(statement):
                 self.sql("DROP TABLE IF EXISTS t")
                 self.sql(statement) if statement else self.load("id\n0\n")
-                self.load(MONDAY, "--append")
+                self.load(QUOTED, "--append")
                 self.load(TUESDAY, "--append")
-                self.assertEqual(self.largest(), "10.5")
+                self.assertEqual(self.sql("SELECT max(v) FROM t WHERE id > 1"), "10.5")
 
     def test_a_table_from_a_header_gets_all_its_types(self):
         self.write("in/people.csv", "id,name,city,country\n1,Ann,Oslo,NO\n")
@@ -86,10 +89,10 @@ class Untyped(DailyHelpers):
         self.assertEqual(self.sql("SELECT max(id), max(v) FROM t"), "10|10.5")
 
     def test_text_stays_text(self):
-        steps = {"the user's column": [lambda: self.sql("CREATE TABLE t (id int, v text)"), lambda: self.load(MONDAY)],
-                 "--type": [lambda: self.load(MONDAY, "--type", "v=text")],
-                 "a later --type": [lambda: self.load(MONDAY), lambda: self.load(MONDAY, "--append", "--type", "v=text")],
-                 "earlier text": [lambda: self.load(MONDAY), lambda: self.load("id,v\n1,007\n", "--append"), lambda: self.load(MONDAY, "--replace")]}
+        steps = {"the user's column": [lambda: self.sql("CREATE TABLE t (id int, v text)"), lambda: self.load(QUOTED)],
+                 "--type": [lambda: self.load(QUOTED, "--type", "v=text")],
+                 "a later --type": [lambda: self.load(QUOTED), lambda: self.load(QUOTED, "--append", "--type", "v=text")],
+                 "earlier text": [lambda: self.load(QUOTED), lambda: self.load("id,v\n1,007\n", "--append"), lambda: self.load(QUOTED, "--replace")]}
         for name, each in steps.items():
             with self.subTest(name):
                 self.sql("DROP TABLE IF EXISTS t")
@@ -99,18 +102,18 @@ class Untyped(DailyHelpers):
                 self.assertEqual(self.largest(), "9.5")
 
     def test_a_later_option_can_choose_the_type(self):
-        self.load(MONDAY)
+        self.load(QUOTED)
         self.load("id,v\n2,009\n3,010\n", "--append", "--type", "v=bigint")
         self.assertEqual(self.largest(), "10")
 
     def test_the_value_of_another_writer_is_not_converted(self):
-        self.load(MONDAY)
+        self.load(QUOTED)
         self.sql("UPDATE t SET v = '007'")
         self.load(TUESDAY, "--append")
         self.assertEqual(self.rows(), "1|007\n2|9.5\n3|10.5")
 
     def test_a_failed_load_and_a_dry_run_choose_nothing(self):
-        self.load(MONDAY)
+        self.load(QUOTED)
         self.assertIn("had no values", self.note(self.load("id,v\n2,2026-03-01\n", "--append", "--dry-run")))
         self.refused("id,v\nx,2026-03-01\n", "--append")
         self.load(TUESDAY, "--append")
@@ -132,7 +135,7 @@ class Untyped(DailyHelpers):
 
 class ServerUntyped(Untyped):
     def test_a_user_who_may_not_alter_the_table_still_appends(self):
-        self.load(MONDAY)
+        self.load(QUOTED)
         self.become("appender", "INSERT")
         self.assertIn("may not alter", self.note(self.load(TUESDAY, "--append")))
         self.assertEqual(self.rows(), "1|\n2|9.5\n3|10.5")
@@ -141,7 +144,7 @@ class ServerUntyped(Untyped):
         for change in ("ALTER COLUMN v SET DEFAULT '0'", self.CHECK):
             with self.subTest(change):
                 self.sql("DROP TABLE IF EXISTS t")
-                self.load(MONDAY)
+                self.load(QUOTED)
                 self.sql(f"ALTER TABLE t {change}")
                 self.load(TUESDAY, "--append")
                 self.assertEqual(self.largest(), "9.5")
@@ -154,7 +157,7 @@ class Postgres(ServerUntyped, PostgresCase):
         return f'plugin = "postgres_sink"\nconnection = "{self.url}"'
 
     def test_a_view_that_needs_text_stops_the_load_with_a_hint_that_works(self):
-        self.load(MONDAY)
+        self.load(QUOTED)
         self.sql("CREATE VIEW loud AS SELECT upper(v) FROM t")
         self.assertIn("--type 'v=text'", self.refused(TUESDAY, "--append"))
         self.copy("t.csv", self.url, "--append", "--type", "v=text")

@@ -386,10 +386,10 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
     if (has(kPadded)) verdict.padded = example_json(kPadded);
     if (has(kCode) && digits_[0].scale == 0 && !has(kExponent) && !has(kSigned)) verdict.code = example_json(kCode);
   }
-  verdict.is_null = has_json_null_ && !has_null_ && !has_json_string_ && forms_ == 0 && !described_;
+  verdict.is_null = (has_json_null_ || has_null_) && !has_json_string_ && forms_ == 0 && !described_;
   const bool is_described = described_ && described_->kind != TypeKind::kUnknown;
-  verdict.is_empty = (forms_ & ~(1U << kEmpty)) == 0 && !has_json_string_ && !is_described && (options.infer_types || verdict.is_null);
-  verdict.spelling.is_free_form = verdict.spelling.is_free_form || verdict.is_null;
+  verdict.is_empty = (forms_ & ~(1U << kEmpty)) == 0 && !has_json_string_ && !is_described && (options.infer_types || has_json_null_);
+  verdict.spelling.is_free_form = verdict.spelling.is_free_form || (verdict.is_null && !has_null_);
   verdict.spelling.found = verdict.type.kind;
   verdict.spelling.is_plain = values::is_number_kind(verdict.type.kind) && !described_ && !has(kUnusual) && !has(kMissing) &&
                               verdict.spelling.decimal_separator == '.';

@@ -95,7 +95,7 @@ class ColumnSurvey {
     Type type = {.kind = TypeKind::kString};
     ColumnSpelling spelling = {};
     bool is_typed_by_option = false;  // it would be text without the settings
-    bool is_null = false;             // a JSON field that is null in every row
+    bool is_null = false;             // in every row
     bool is_empty = false;            // it has no value from which to choose a type
     bool has_text = false;            // no other type could hold all its values
     bool is_missing = false;          // its only values are words such as NA

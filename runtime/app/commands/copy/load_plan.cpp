@@ -365,7 +365,7 @@ class LoadPlanner {
     return key;
   }
 
-  // As in a job, a JSON field that is always null creates no column in a SQL table.
+  // As in a job, a field that is always null creates no column in a SQL table.
   void leave_out_null_fields(const std::vector<std::string>& key) {
     const auto is_null = [](const Column& column) { return column.surveyed->is_null; };
     if (!table_.is_sql() || std::ranges::all_of(columns_, is_null)) return;
