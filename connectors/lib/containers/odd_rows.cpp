@@ -160,7 +160,7 @@ void OddRowFinder::add(std::uint32_t row, std::span<const StoredCell> cells) {
   }
   // The survey skips a repeated header.
   if (shape.values == 0 && std::ranges::equal(cells, header_, {}, &StoredCell::text)) return;
-  if (rows_ < 2) return add_data(row, cells, shape);
+  if (rows_ < 2 && !shape.has_formula) return add_data(row, cells, shape);
   const bool is_apart = is_apart_ || follows_gap;
   const Total total = find_total(cells, shape, is_apart || shape.has_label || shape.filled < narrowest_);
   if (total == Total::kNo && !is_note(cells, shape, is_apart)) return add_data(row, cells, shape);

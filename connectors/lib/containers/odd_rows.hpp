@@ -26,7 +26,7 @@ class OddRowFinder {
   // With `starts_with_header`, the first row is known to be the header. Otherwise it may be a title.
   explicit OddRowFinder(bool starts_with_header) : starts_with_header_(starts_with_header) {}
 
-  // `cells` has a value, and no cell that is null unless it is a total.
+  // `cells` is not empty, and has no cell that is null or blank unless it is a total.
   void add(std::uint32_t row, std::span<const StoredCell> cells);
   [[nodiscard]] OddRows result() const;
 

@@ -31,6 +31,7 @@ struct NullCells {
 
 std::string listed_rows(const OddRows& odd) {
   std::vector<std::string> parts;
+  parts.reserve(odd.totals.size() + 2);
   for (const std::uint32_t row : odd.totals) parts.push_back(std::to_string(row));
   if (odd.total_count > parts.size()) parts.push_back(fmt::format("{} more", odd.total_count - parts.size()));
   if (odd.first_below != 0)
@@ -66,6 +67,7 @@ class RangeWriter {
         range_(std::move(request.range)),
         names_(std::move(request.names)),
         facts_(std::move(request.facts)),
+        is_declared_(request.is_declared),
         space_(space),
         finder_(facts_.first_row != 0) {}
 
@@ -125,13 +127,13 @@ class RangeWriter {
     bool is_filled = false;
     for (const StoredCell& cell : cells) {
       cell.is_null() ? (cell.kind == StoredKind::kError ? errors_ : formulas_).add(cell, row) : survey_cell(row, cell);
-      if (!cell.is_null() || cell.is_total) judged_.push_back(cell);
+      if (cell.is_total || (!cell.is_null() && !readers::is_white_space(cell.text))) judged_.push_back(cell);
       is_filled = is_filled || !cell.is_null();
     }
     if (!is_filled) return;
     if (filled_rows_++ == 0) first_filled_row_ = row;
     last_filled_row_ = row;
-    finder_.add(row, judged_);
+    if (!judged_.empty()) finder_.add(row, judged_);
   }
 
   // The text starts at the first column that has a value.
@@ -157,7 +159,8 @@ class RangeWriter {
     }
     OddRows odd = finder_.result();
     // The user has seen the rows at the end of a range that fits the sheet. On a day with fewer rows, a note can move into the range.
-    if (facts_.has_chosen_end && odd.last_below == range_.bounds.last.row && !odd.has_total_below) {
+    const bool is_known_end = is_declared_ || (facts_.has_chosen_end && odd.last_below == range_.bounds.last.row);
+    if (is_known_end && odd.first_below != 0 && !odd.has_total_below) {
       odd.data.last.row = std::exchange(odd.last_below, 0);
       odd.first_below = 0;
     }
@@ -195,6 +198,7 @@ class RangeWriter {
   TableRange range_;
   std::vector<std::string> names_;
   readers::SheetFacts facts_;
+  bool is_declared_;
   Workspace& space_;
   OddRowFinder finder_;
   std::vector<Column> columns_;  // from the range's first one to the last one with a value

@@ -14,6 +14,7 @@ struct RangeRequest {
   TableRange range = {};
   std::vector<std::string> names = {};  // of the range's columns, if it has no header
   readers::SheetFacts facts = {};       // those that do not depend on the cells
+  bool is_declared = false;             // as a table, so only a total can be an odd row
 };
 
 // Returns nothing if the range has no values. SheetFacts::first_row becomes 0 if that row is an empty header. Throws ContainerError and

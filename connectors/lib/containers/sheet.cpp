@@ -13,8 +13,9 @@ namespace {
 // The range of a total is near the start of its formula.
 constexpr std::size_t kFormulaBytesMax = 256;
 
-// Whether the formula aggregates several cells above its own, as SUM(B2:B9) does in B10. Files have the English names in every language.
-bool aggregates_cells_above(std::string_view formula, CellPlace place) {
+// Whether the formula aggregates several other cells of its column, as SUM(B2:B9) does in B10. Files have the English names in every
+// language.
+bool aggregates_own_column(std::string_view formula, CellPlace place) {
   for (const std::string_view function : {"SUM(", "SUBTOTAL(", "AVERAGE("}) {
     const std::size_t start = formula.find(function);
     if (start == std::string_view::npos) continue;
@@ -22,7 +23,7 @@ bool aggregates_cells_above(std::string_view formula, CellPlace place) {
     arguments = arguments.substr(0, arguments.find(')'));
     const std::optional<CellRange> range = CellRange::parse(arguments.substr(arguments.rfind(',') + 1));
     if (range && range->first.column == place.column && range->last.column == place.column && range->first.row < range->last.row &&
-        range->last.row < place.row) {
+        !range->has_row(place.row)) {
       return true;
     }
   }
@@ -108,7 +109,7 @@ class SheetReader final : public XmlHandler {
     } else {
       cells_.add_xml_text(place, value);
     }
-    if (!formula_.empty() && aggregates_cells_above(formula_, place)) cells_.mark_as_total();
+    if (!formula_.empty() && aggregates_own_column(formula_, place)) cells_.mark_as_total();
   }
 
   CellContext& context_;

@@ -42,7 +42,8 @@ class SheetCells {
   void add_error(CellPlace place, std::string_view error);
   // The same for a formula without a stored result.
   void add_missing_result(CellPlace place);
-  // Marks the cell that was added last as a formula that sums up cells above it. A parser that sees no formulas need not call it.
+  // Marks the cell that was added last as a formula that sums up other cells of its column. A parser that sees no formulas need not call
+  // it.
   void mark_as_total();
 
   // These take the stored text of .xlsx. A number that is malformed becomes text.

@@ -16,16 +16,16 @@ constexpr std::uint64_t kRemarkCellsMax = 50;
 
 struct LeftOutCells {
   std::uint64_t count = 0;
-  CellPlace first = {};
-  CellPlace last = {};
+  CellRange bounds = {};
 
   void add(CellPlace place) {
-    if (count++ == 0) first = place;
-    last = place;
+    if (count++ == 0) bounds = {place, place};
+    bounds.first.column = std::min(bounds.first.column, place.column);
+    bounds.last = {place.row, std::max(bounds.last.column, place.column)};
   }
 
   [[nodiscard]] std::string text() const {
-    return count == 1 ? "the cell " + first.text() : fmt::format("{} cells from {} to {}", count, first.text(), last.text());
+    return count == 1 ? "the cell " + bounds.first.text() : fmt::format("{} cells within {}", count, bounds.text());
   }
 };
 
@@ -52,7 +52,9 @@ std::uint64_t count_values(SheetCells& cells, const CellRange& range) {
 }
 
 SheetRange range_of_table(const DeclaredTable& table) {
-  SheetRange range{.request = {.range = {.bounds = without_totals(table)}, .facts = {.first_row = table.range.first.row}}, .table = &table};
+  SheetRange range{
+      .request = {.range = {.bounds = without_totals(table)}, .facts = {.first_row = table.range.first.row}, .is_declared = true},
+      .table = &table};
   if (range.request.range.bounds != table.range) range.request.facts.notes.push_back(totals_note(table));
   if (table.has_header) return range;
   range.request.names = table.columns;

@@ -49,7 +49,7 @@ class Kinds(SheetHelpers):
         rows = [["Stock"], [None, "item", "amount"], [None, "chair", 10, "cheap"], [None, "desk", 20], [None, "Ergebnis", 30], [], [None, "net"]]
         notes = self.book(declared(rows, table("Stock", "B2:C5", totals=1)))["plan"]["notes"]
         self.assertEqual(self.sql("SELECT * FROM t ORDER BY amount"), "chair|10\ndesk|20")
-        self.assertRegex(" ".join(notes), r'^Row 5 has the totals of the Excel table "Stock".* B2:C4.* 3 cells from A1 to B7')
+        self.assertRegex(" ".join(notes), r'^Row 5 has the totals of the Excel table "Stock".* B2:C4.* 3 cells within A1:D7')
 
     def test_one_option_names_a_sheet_a_range_and_a_table(self):
         book = workbook(Orders=REPORT, Both=[["sku", "units", None, "city"], ["a", 5, None, "Oslo"], [None, None, None, "Rome"]], Odd=[[1, 2], [3]])
@@ -76,6 +76,11 @@ class Kinds(SheetHelpers):
         self.sql("DROP TABLE t; CREATE TABLE t (id int, price numeric(10,2), count int, big bigint)")
         self.copy("t.xlsx", self.url)
         self.assertEqual(self.sql("SELECT id FROM t WHERE price = 3.3 AND count = 3"), "1")
+
+    def test_a_cell_of_spaces_is_null_among_values(self):
+        rows = [["id", "n", "day", "spent", "word"], [1, 9, styled(46106, DATE), hours(30), "a"], [2, " ", " ", "  ", " "], [3, 10]]
+        self.book(workbook(s=rows))
+        self.assertEqual(self.sql("SELECT max(n), count(day), count(spent), count(word) FROM t"), "10|1|1|2")
 
     def test_a_double_keeps_all_digits(self):
         self.book(workbook(s=[["asked", "tiny"], [1.1 * 3, 1.2345678901234567e-40]]), "--type", "asked=double")
@@ -208,7 +213,7 @@ class Rules(SheetHelpers, SqliteCase):
     def test_rows_below_a_range_are_named_when_no_row_is_new(self):
         self.book(declared(ITEMS, table("Items", "A1:B3")), "--new-files")
         result = self.book(declared([*ITEMS, ["lamp", 5]], table("Items", "A1:B3")), "--new-files")
-        self.assertEqual((result["rows"], result["input"]["skipped"][0]["file"]), (0, "2 cells from A4 to B4 of Sheet1"))
+        self.assertEqual((result["rows"], result["input"]["skipped"][0]["file"]), (0, "2 cells within A4:B4 of Sheet1"))
 
     def test_the_first_row_of_a_range_is_its_header(self):
         book = workbook(s=[["x", "y", "z"], [2008, 2009, None, 2009], [], [1, 2, 3, 4], ["(kg)", "(kg)"], [5, 6, 7, 8]])
@@ -265,6 +270,7 @@ class Rules(SheetHelpers, SqliteCase):
             "rounded": ([head, *body, [], ["alle", sums[0] + 1, None], ["Mittel", 19]], "A1:C9"),
             "almost": ([head, *body, ["England", sums[0] + 0.1, 3]], "A1:C9"),
             "above": ([head, ["Chile", *sums], *body], "A1:C1,A3:C"),
+            "heading": ([head, ["north", formula("SUM(B3:B4)", 19)], *body], "A1:C1,A3:C"),
             "between": ([head, *body[:3], ["north", formula("SUM(B2:B4)", 50)], *body[3:], ["south", formula("SUM(B6:B10)", 102)]], "A1:C4,A6:C10"),
             "footnote": ([["Title"], [], head, *body, ["Figures for the last year are provisional."]], "A3:C11"),
             "words": ([["name", "city"], ["Ann", "Oslo"], ["Bob", "Rome"], [], ["Quelle: Amt"]], "A1:B3"),

@@ -69,6 +69,8 @@ bool is_duration_text(std::string_view text) {
 
 std::optional<blocks::Cell> convert_sheet_cell(const PlanColumn& column, std::string_view text, std::string& scratch) {
   const bool is_number = values::is_number_kind(column.type.kind);
+  const bool is_typed = is_number || column.has_durations || column.type.kind == TypeKind::kBool || values::is_time_kind(column.type.kind);
+  if (is_typed && is_white_space(text)) return blocks::Cell();
   if (column.has_durations && is_missing_word(text)) return blocks::Cell();
   if (column.has_durations && is_number && is_duration_text(text)) {
     scratch.clear();

@@ -213,7 +213,8 @@ class HeaderSearch {
                       {joined_choice(first, index), header_choice(index), header_choice(first)});
       }
       if (labels > 1 || upper.text.starts_with("# "))
-        chosen_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a second header.", lower.line));
+        chosen_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a second header{}.", lower.line,
+                                            question_.unnamed.empty() ? "" : "; a range in --sheet can start with it, or leave it out"));
       break;
     }
     return first;

@@ -30,6 +30,7 @@ void SheetColumn::add(const SheetColumn& other) {
   has_name = has_name || other.has_name;
   has_long_number = has_long_number || other.has_long_number;
   has_duration = has_duration || other.has_duration;
+  has_blank = has_blank || other.has_blank;
   if (other_cell.empty()) other_cell = other.other_cell;
 }
 
@@ -39,6 +40,7 @@ ChosenLayout choose_sheet_layout(const SheetFacts& sheet, InputLines& lines, con
   const std::uint32_t first_row = std::max(sheet.first_row != 0 ? sheet.first_row : options.header_line, 1U);
   if (sheet.first_row != 0) own.header_line = sheet.has_header ? sheet.first_row : 0;
   std::vector<std::string> unnamed;
+  unnamed.reserve(sheet.columns.size());
   for (std::size_t i = 0; i < sheet.columns.size(); ++i) unnamed.push_back(unnamed_column(sheet, i));
   if (!sheet.has_header && own.columns.empty()) {
     for (std::size_t i = 0; i < unnamed.size(); ++i)
@@ -83,7 +85,11 @@ std::span<const CsvCell> SheetPass::add_row(std::span<const CsvCell> cells, cons
     SheetColumn& column = columns_[i];
     const std::string_view text = cells[i].text;
     if (column.has_long_number) cells_[i].text = with_excel_digits(text, rounded_[i]);
-    if (!column.other_cell.empty() || cells[i].is_null || text.empty() || is_missing_word(text)) continue;
+    if (!text.empty() && text.front() <= ' ' && is_white_space(text)) {
+      column.has_blank = true;
+      cells_[i] = {.is_null = true};
+    }
+    if (!column.other_cell.empty() || cells_[i].is_null || text.empty() || is_missing_word(text)) continue;
     has_clock_[i] = is_duration_text(text);
     if (has_clock_[i]) continue;
     column.other_cell = fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(text.substr(0, kOtherCellBytesMax)),

@@ -18,6 +18,7 @@ struct SheetColumn {
   bool has_name = false;
   bool has_long_number = false;
   bool has_duration = false;
+  bool has_blank = false;       // a cell of white space, which looks empty and is null unless the column is text
   std::string other_cell = {};  // JSON of the first value that is no duration, or empty
 };
 

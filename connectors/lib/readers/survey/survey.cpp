@@ -153,7 +153,8 @@ class TableSurvey {
       is_typed.push_back(verdict.type.kind != TypeKind::kString);
       const auto of_sheets = columns_.of_sheets.find(i);
       const SheetColumn sheet = of_sheets != columns_.of_sheets.end() ? of_sheets->second : SheetColumn{.has_name = true};
-      verdict.spelling.is_plain = verdict.spelling.is_plain && !sheet.has_long_number;
+      verdict.spelling.is_plain = verdict.spelling.is_plain && !sheet.has_long_number && !sheet.has_blank;
+      verdict.spelling.is_iso = verdict.spelling.is_iso && !sheet.has_blank;
       if (sheet.has_duration && verdict.type.kind == TypeKind::kString && !sheet.other_cell.empty()) verdict.forced_by = sheet.other_cell;
       columns.push_back(column_json(columns_.names[i], columns_.surveys[i], verdict, sheet));
     }
