@@ -19,6 +19,8 @@ constexpr double kExactSumTolerance = 1e-9;
 // Published figures are rounded one by one.
 constexpr double kRoundedSumTolerance = 0.01;
 constexpr double kNearSumTolerance = 0.001;
+constexpr double kSubtotalLevelsMax = 4;
+constexpr double kRoundNumber = 100;
 constexpr std::size_t kSentenceBytesMin = 20;
 
 double summand_of(const StoredCell& cell) {
@@ -176,9 +178,11 @@ void OddRowFinder::add(std::uint32_t row, std::span<const StoredCell> cells) {
 bool OddRowFinder::starts_with_total() const {
   std::uint64_t summands = 0;
   for (const Column& column : columns_) {
-    const double rest = column.sum - column.first;
-    const bool is_sum = std::abs(column.first) > column.largest &&
-                        (is_near_sum(column.first, rest, kExactSumTolerance) || is_near_sum(column.first, rest / 2, kExactSumTolerance));
+    if (std::abs(column.first) <= column.largest) continue;
+    // Each level of subtotals counts the parts once more. Small or round numbers, such as 9 down to 1, can do that by chance.
+    const bool is_distinct = std::abs(column.first) > kRoundNumber * 10 && std::fmod(column.first, kRoundNumber) != 0;
+    const double levels = std::clamp(std::round(column.sum / column.first) - 1, 1.0, is_distinct ? kSubtotalLevelsMax : 1.0);
+    const bool is_sum = is_near_sum(column.first * levels, column.sum - column.first, kExactSumTolerance);
     if (is_sum && column.summands > kLikelySummands) summands += column.summands - 1;
   }
   return summands >= kCertainSummands;

@@ -270,6 +270,7 @@ class Rules(SheetHelpers, SqliteCase):
             "rounded": ([head, *body, [], ["alle", sums[0] + 1, None], ["Mittel", 19]], "A1:C9"),
             "almost": ([head, *body, ["England", sums[0] + 0.1, 3]], "A1:C9"),
             "above": ([head, ["Chile", *sums], *body], "A1:C1,A3:C"),
+            "levels": ([head, ["all", 1977], *(["part", count * 13 + (count == 12)] for _ in range(3) for _, count, _ in body)], "A1:C1,A3:C"),
             "heading": ([head, ["north", formula("SUM(B3:B4)", 19)], *body], "A1:C1,A3:C"),
             "between": ([head, *body[:3], ["north", formula("SUM(B2:B4)", 50)], *body[3:], ["south", formula("SUM(B6:B10)", 102)]], "A1:C4,A6:C10"),
             "footnote": ([["Title"], [], head, *body, ["Figures for the last year are provisional."]], "A3:C11"),
@@ -291,6 +292,7 @@ class Rules(SheetHelpers, SqliteCase):
         chance = random.Random(choose_seed())
         sheets = {
             "counting": [["id", "amount"], [1, 10], [2, 20], [3, 30]],
+            "ranking": [["name", "points"], *([f"n{n}", n * 1000] for n in range(9, 0, -1))],
             "fibonacci": [["n", "value"], *enumerate((1, 1, 2, 3, 5, 8, 13, 21), 1)],
             "ages": [["age", "people"], *([n, 90 - n] for n in range(20)), ["20+", 400]],
             "sparse": [["name", "score", "rank"], ["Ann", 1, 2], ["Bob", None, None], ["Cy", 3, "n/a"], ["Dee", None, None]],
