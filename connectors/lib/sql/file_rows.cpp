@@ -45,6 +45,7 @@ class FileRowDeletion {
   std::vector<std::string> statements() {
     if (labels_.empty()) return {};
     check_counts();
+    if (load_.is_direct) check_no_value_is_lost();
     const bool refers_to_itself = check_references();
     const std::string rows = fmt::format("FROM {} WHERE {}", table_, is_deleted(table_));
     const std::string deletion = "DELETE " + rows;
@@ -108,6 +109,18 @@ class FileRowDeletion {
       refuse_load(fmt::format("{} has changed, and cannot replace its rows: it had {}, but {} rows of table {} have its name in column {}",
                               deletion["file"].text(), loaded, found, ledger_.target, column_),
                   "Load all files again with --replace. Or delete this file's rows, and load it alone with --append.");
+    }
+  }
+
+  // A direct upsert does not know its keys yet, so it deletes all rows of the file.
+  void check_no_value_is_lost() const {
+    for (const std::string& column : load_.unloaded) {
+      const std::string query =
+          fmt::format("SELECT 1 FROM {} t WHERE {} AND t.{} IS NOT NULL LIMIT 1", table_, has_label("t"), name(column));
+      if (ledger_.select(query).empty()) continue;
+      refuse_load(fmt::format("{} has changed, and replacing its rows would clear their column {}", files_, column),
+                  "Run the command once without --bad-rows, as a user who may create tables. Or load this file alone with --upsert and "
+                  "without --new-files or --follow, which deletes no rows.");
     }
   }
 

@@ -57,6 +57,7 @@ LoadSettings load_settings_of(JsonValue root) {
   }
   if (load.mode == LoadMode::kUpsert && load.key.empty()) throw std::invalid_argument("an upsert needs `key`");
   if (load.mode == LoadMode::kUpsert) load.ledger.upsert_key = load.key;
+  for (const JsonValue name : root["unloaded"]) load.ledger.unloaded.emplace_back(name.text());
   load.ledger.is_direct = load.direct;
   return load;
 }

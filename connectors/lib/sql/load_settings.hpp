@@ -42,6 +42,7 @@ struct LedgerSettings {
   std::vector<std::string> source_tables = {};  // it lists none if each of these tables has one
   // These repeat the load's own settings.
   std::vector<std::string> upsert_key = {};  // empty in other modes
+  std::vector<std::string> unloaded = {};    // the table's columns that an upsert leaves alone
   bool is_direct = false;
 };
 

@@ -127,6 +127,16 @@ class Changes(DailyHelpers):
         self.write("t/a.csv", "id,v\n2,b\n")
         self.assertIn("the same file name", self.stopped())
 
+    def test_a_rotation_outside_the_pattern_is_no_correction(self):
+        self.write("t.csv", "id,v\n1,a\n")
+        self.new_files(*LABEL, source="t.csv")
+        self.write("t.csv.1", "id,v\n1,a\n")
+        self.write("t.csv", "")
+        self.assertEqual((self.new_files(*LABEL, source="t.csv")[0], self.values()), (0, ["1|a"]))
+        self.write("t.csv", "id,v\n2,b\n")
+        self.assertIn("t.csv.1 has its earlier rows", self.refusal("t.csv", self.url, "--new-files", *LABEL))
+        self.assertEqual((self.new_files(*LABEL, source="t.csv*"), self.values()), ((1, 1), ["1|a", "2|b"]))
+
     def test_names_that_differ_in_case_are_two_files(self):
         self.sql(f"CREATE TABLE t (id int, v text, file {self.CASELESS})")
         self.write("t/a.csv", "id,v\n1,a\n")
@@ -245,7 +255,9 @@ class Changes(DailyHelpers):
         # That release made another text of the cells.
         self.sql(f"UPDATE {LEDGER} SET digest = '1', bytes = bytes + 9")
         self.assertEqual(self.new_files(), (0, 1))
-        self.write("t/a.xlsx", workbook(first=[["id", "v"], [1, "b"]]))
+        self.move("t/a.xlsx", "t/done/a.xlsx")
+        self.assertEqual(self.new_files(), (0, 1))
+        self.write("t/done/a.xlsx", workbook(first=[["id", "v"], [1, "b"]]))
         self.assertIn("has changed", self.stopped(label=()))
 
     def test_unfinished_uploads_are_skipped_and_named(self):
@@ -303,6 +315,23 @@ class Changes(DailyHelpers):
         self.write("t/3.csv", "id,v\n2,newest\n")
         self.assertEqual((self.new_files(*UPSERT), self.values()), ((1, 1), ["1|late", "2|newest"]))
 
+    def test_an_older_sheet_does_not_overwrite_a_newer_row(self):
+        for value in "a", "b":
+            self.write("t/a.xlsx", workbook(Jan=[["id", "v"], [1, "old"], [2, value]], Feb=[["id", "v"], [1, "new"]]))
+            self.new_files(*UPSERT, "--one-table")
+            self.assertEqual(self.values(), ["1|new", f"2|{value}"])
+
+    def test_an_earlier_day_of_another_series_is_not_newer(self):
+        self.write("t/full.csv", "id,v\n1,full\n")
+        self.new_files(*UPSERT)
+        for day in 1, 2, 3:
+            self.write(f"t/us-{day}.csv", f"id,v\n2,us{day}\n")
+            self.assertEqual(self.new_files(*UPSERT)[0], 1)
+            if day != 2:
+                (self.root / f"t/us-{day}.csv").unlink()
+            self.write(f"t/eu-{day}.csv", f"id,v\n1,eu{day}\n")
+            self.assertEqual((self.new_files(*UPSERT)[0], self.values()), (2 if day == 2 else 1, [f"1|eu{day}", f"2|us{day}"]))
+
     def test_an_archived_file_is_not_newer(self):
         self.write("t/done/1.csv", "id,v\n1,first\n")
         self.write("t/2.csv", "id,v\n1,second\n")
@@ -359,6 +388,14 @@ class ServerChanges(Changes):
         self.assertEqual((self.labelled(), self.values()), ((1, 1), ["1|c", "2|b"]))
         self.write("t/a.csv", "id,v\n")
         self.assertEqual((self.labelled()[0], self.values()), (0, ["2|b"]))
+
+    def test_an_upsert_without_a_staging_table_clears_no_column(self):
+        self.write("t/a.csv", "id,v\n1,a\n")
+        self.labelled(*UPSERT)
+        self.become("upserter", "SELECT, INSERT, UPDATE, DELETE")
+        self.sql(f"GRANT SELECT, INSERT, DELETE ON {LEDGER} TO upserter; ALTER TABLE t ADD remark text; UPDATE t SET remark = 'mine'")
+        self.write("t/a.csv", "id,v\n1,b\n")
+        self.assertIn("column remark", self.stopped(*UPSERT))
 
     def test_a_key_of_an_unreadable_table_does_not_cascade(self):
         self.sql("""CREATE TABLE t (id int PRIMARY KEY, v text, file text);

@@ -22,12 +22,14 @@ std::string_view workbook_part(std::string_view key) {
 }
 
 // Whether the sheet's workbook is as it was when the sheet of `entry` was unpacked, which is that entry's time.
-bool is_workbook_untouched(const SurveyInput& sheet, const KnownFile& entry) {
+bool is_workbook_untouched(const SurveyInput& sheet, const KnownFile& entry, bool has_moved = false) {
   if (workbook_part(sheet.identity) != workbook_part(entry.identity)) return false;
   struct stat facts{};
   std::string path = sheet.shown;
   while (::stat(path.c_str(), &facts) != 0 && path.find('/') != std::string::npos) path.resize(path.rfind('/'));
-  return S_ISREG(facts.st_mode) && (facts.st_ctim.tv_sec * 1'000'000) + (facts.st_ctim.tv_nsec / 1000) < entry.modified_us;
+  // A move also sets the change time.
+  const timespec changed = has_moved ? facts.st_mtim : facts.st_ctim;
+  return S_ISREG(facts.st_mode) && (changed.tv_sec * 1'000'000) + (changed.tv_nsec / 1000) < entry.modified_us;
 }
 
 }  // namespace
@@ -78,8 +80,9 @@ std::vector<KnownFile*> FileSelection::lost_sheets(const File& file) const {
 }
 
 void FileSelection::match_sheet(File& file) {
-  KnownFile* const own = known_.at(file.path);
-  if (own == nullptr || own->is_claimed || !own->first_name.empty() || !is_workbook_untouched(file.input, *own)) {
+  const std::vector<KnownFile*> same = known_.with_identity(file.input);
+  KnownFile* const own = same.empty() ? nullptr : same.front();
+  if (own == nullptr || own->is_claimed || !own->first_name.empty() || !is_workbook_untouched(file.input, *own, own->path != file.path)) {
     file.match = KnownFiles::claim(file.input, lost_sheets(file), /*trusts_start=*/false);
     return;
   }
@@ -90,6 +93,19 @@ void FileSelection::match_sheet(File& file) {
   own->checkpoint = digest.previous();
   own->is_claimed = true;
   file.match.file = own;
+}
+
+void FileSelection::check_not_rotated(const File& file) {
+  KnownFile* const own = known_.at(file.path);
+  if (own == nullptr || own->is_claimed || own->rows == 0) return;
+  for (const SurveyInput& rotation : rotations_) {
+    if (unrotated_name(rotation.shown) != file.input.shown && rotation.identity != own->identity) continue;
+    if (KnownFiles::claim(rotation, {own}, /*trusts_start=*/false).file == nullptr) continue;
+    if (upserts_ || file.is_emptied) return;
+    throw Problem(0, fmt::format("it has changed since it was loaded at {}, and {} has its earlier rows. If that is a rotation, name both "
+                                 "files or their directory, or pass --follow. If it is a backup, move it away",
+                                 own->loaded_at, without_directory(rotation.shown)));
+  }
 }
 
 // The evidence gets weaker with each pass, so all files take the stronger one first.

@@ -61,7 +61,8 @@ bool is_editors_backup(const SurveyInput& input) {
 bool wants_rotated_files(std::string_view arguments) {
   JsonDocument document;
   const JsonValue given = document.parse(arguments);
-  return given["files"]["mode"].text() == "follow" || given["lists_versions"].as_bool() == true;
+  const std::string_view mode = given["files"]["mode"].text();
+  return mode == "follow" || (mode == "new" && given["files"]["has_known"].as_bool() == true) || given["lists_versions"].as_bool() == true;
 }
 
 std::string list_versions(const std::vector<SurveyInput>& inputs) {
@@ -239,6 +240,10 @@ void FileSelection::add_files(std::vector<SurveyInput> inputs, const std::stop_t
     std::string name = name_below_root(input.shown);
     if (is_skipped_upload(input)) add_limited(uploads_, name);
     if (is_skipped_upload(input) || is_editors_backup(input)) continue;
+    if (mode_ != Mode::kFollow && !input.is_matched) {
+      if (unrotated_name(input.shown) != input.shown) rotations_.push_back(std::move(input));
+      continue;
+    }
     std::string path = as_valid_name(input.is_object() || input.is_unpacked ? input.shown : input.name);
     if (!origin_.empty()) path = input.is_unpacked ? fmt::format("{}/{}", origin_, name.substr(name.find('/') + 1)) : origin_;
     input.read = [stop, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
@@ -270,6 +275,9 @@ void FileSelection::match_files() {
   complete_released_entries();
   for (File& file : files_) file.is_reloaded = !skips_known();
   if (!skips_known()) return;
+  for (File& file : files_) {
+    if (file.is_unknown()) attempt(file, [&] { check_not_rotated(file); });
+  }
   find_changed_files();
   plan_changes();
 }
@@ -295,13 +303,14 @@ std::vector<SurveyInput> FileSelection::select(std::vector<SurveyInput> inputs, 
   for (File* const file : order_) {
     std::optional<SurveyInput> part;
     if (!problem_.empty()) return {};
-    if (keeps_order) reload_for_upsert(*file, selected_.empty() ? nullptr : selected_.front(), replacing);
+    if (keeps_order) reload_for_upsert(*file, replacing);
     if (file->is_left_out || must_wait(*file) || !attempt(*file, [&] { part = part_to_load(*file); }) || !part) continue;
     parts.push_back(*std::move(part));
     selected_.push_back(file);
+    if (keeps_order) note_if_oldest(*file);
   }
   if (is_all_or_nothing_ && problem_.empty() && !held_.empty()) problem_ = held_.front();
-  if (keeps_order && problem_.empty() && !selected_.empty()) check_newer_files_remain(*selected_.front(), replacing);
+  if (keeps_order && problem_.empty()) check_newer_files_remain(replacing);
   return parts;
 }
 

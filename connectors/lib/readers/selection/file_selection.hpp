@@ -103,6 +103,8 @@ class FileSelection {
   // The unclaimed entries of the sheets that the file's workbook no longer has.
   [[nodiscard]] std::vector<KnownFile*> lost_sheets(const File& file) const;
   void match_sheet(File& file);
+  // Keeps a rotation that the load does not read from passing for a correction.
+  void check_not_rotated(const File& file);
   void find_changed_files();
   [[nodiscard]] bool has_labels(const KnownFile& entry) const;
   // Makes the load delete the file's rows. If it cannot, returns the end of a sentence that says why.
@@ -112,11 +114,12 @@ class FileSelection {
   [[nodiscard]] RowLabels labels_after_load(const File& file) const;
   [[nodiscard]] std::string deletions_json() const;
 
-  // In upsert_order.cpp. `first` is the first file with rows to load, and `replacing` is any whose rows are deleted.
+  // In upsert_order.cpp. `replacing` is any file whose rows are deleted.
   [[nodiscard]] bool precedes(std::string_view one, std::string_view other) const;
   void order_upsert();
-  void reload_for_upsert(File& file, const File* first, const File* replacing);
-  void check_newer_files_remain(const File& first, const File* replacing);
+  void reload_for_upsert(File& file, const File* replacing);
+  void note_if_oldest(const File& file);
+  void check_newer_files_remain(const File* replacing);
 
   const SurveyRules& rules_;
   Mode mode_;
@@ -129,10 +132,12 @@ class FileSelection {
   std::string source_;
   KnownFiles known_;
   std::vector<File> files_;
-  std::vector<File*> order_;  // of the load
+  std::vector<SurveyInput> rotations_;  // that no pattern matches, unless the load follows
+  std::vector<File*> order_;            // of the load
   bool ignores_directories_ = false;
   std::map<std::string_view, const File*> by_path_;
   std::vector<File*> selected_;
+  std::vector<const File*> oldest_;       // the selected files whose numbers are lower than those of all before them
   bool is_all_or_nothing_ = false;        // a file is loaded for the sake of another, so none may wait
   std::set<std::string_view> held_logs_;  // by unrotated name
   std::size_t first_held_ = SIZE_MAX;     // a rank

@@ -39,6 +39,11 @@ std::string_view without_plain_directories(std::string_view name) {
   return name.substr(name.rfind('/', name.find_first_of("0123456789.")) + 1);
 }
 
+// The name from its first digit on. It compares files of different series: "us-03-01.csv" is older than "eu-03-02.csv".
+std::string_view numbered_part(std::string_view name) {
+  return name.substr(std::min(name.find_first_of("0123456789"), name.size()));
+}
+
 std::string_view directory_of_entry(std::string_view path) {
   return path.substr(0, path.rfind('/') + 1);
 }
@@ -77,28 +82,43 @@ void FileSelection::order_upsert() {
   });
 }
 
-// A key that a correction has removed gets the row of an older file, so that correction needs all files.
-void FileSelection::reload_for_upsert(File& file, const File* first, const File* replacing) {
-  if (file.match.file == nullptr || file.match.file->rows == 0 || file.is_reloaded) return;
-  if (replacing != nullptr) {
-    reload(file, fmt::format("the correction of {} may have removed some of its keys", replacing->name));
-  } else if (first != nullptr && precedes(first->position(), file.position())) {
-    reload(file, fmt::format("its name comes after {}, so its rows win", first->name));
-  }
+void FileSelection::note_if_oldest(const File& file) {
+  if (oldest_.empty() || name_precedes(numbered_part(file.position()), numbered_part(oldest_.back()->position()))) oldest_.push_back(&file);
 }
 
-void FileSelection::check_newer_files_remain(const File& first, const File* replacing) {
-  const std::string position = first.position();
-  for (const KnownFile& entry : known_.all()) {
-    const bool is_of_source = entry.source == source_ || directory_of_entry(entry.path) == directory_of_entry(first.path);
-    if (entry.is_claimed || entry.rows == 0 || !is_of_source || !precedes(position, entry.first_name)) continue;
-    const File& cause = replacing != nullptr ? *replacing : first;
-    const std::string text = fmt::format(
-        "loading it could overwrite rows of {0}, whose name comes after {1} and which the source no longer has. Put {0} back. Or, to let "
-        "this file's rows win, load it alone with --upsert and without --new-files or --follow",
-        entry.first_name, first.name);
-    problem_ = Problem(0, text).to_json(cause.input.shown);
-    return;
+// A key that a correction has removed gets the row of an older file, so that correction needs all files.
+void FileSelection::reload_for_upsert(File& file, const File* replacing) {
+  if (file.match.file == nullptr || file.match.file->rows == 0 || file.is_reloaded) return;
+  if (replacing != nullptr) return reload(file, fmt::format("the correction of {} may have removed some of its keys", replacing->name));
+  if (selected_.empty()) return;
+  const std::string position = file.position();
+  const auto is_older = [&](const File* other) {
+    const std::string theirs = other->position();
+    return precedes(theirs, position) && !name_precedes(numbered_part(position), numbered_part(theirs));
+  };
+  const auto older = std::ranges::find_if(oldest_, is_older);
+  // The sheets of a workbook and the generations of a log have one position, and are in order.
+  if (older == oldest_.end() && selected_.back()->own_position() != file.own_position()) return;
+  reload(file, fmt::format("it comes after {}, so its rows win", (older != oldest_.end() ? *older : selected_.back())->name));
+}
+
+void FileSelection::check_newer_files_remain(const File* replacing) {
+  for (const File* const file : oldest_) {
+    const std::string position = file->position();
+    const std::string_view numbers = numbered_part(position);
+    for (const KnownFile& entry : known_.all()) {
+      const bool is_of_source = entry.source == source_ || directory_of_entry(entry.path) == directory_of_entry(file->path);
+      if (entry.is_claimed || entry.rows == 0 || !is_of_source || !precedes(position, entry.first_name)) continue;
+      // Neither another series' file of the same day nor a purged generation of a log is newer.
+      if (!numbers.empty() && !name_precedes(numbers, numbered_part(entry.first_name))) continue;
+      if (const std::string_view log = unrotated_name(entry.path); log != entry.path && by_path_.contains(log)) continue;
+      const std::string text = fmt::format(
+          "loading it could overwrite rows of {0}, whose name comes after {1} and which the source no longer has. Put {0} back. Or, to "
+          "let this file's rows win, load it alone with --upsert and without --new-files or --follow",
+          entry.first_name, file->name);
+      problem_ = Problem(0, text).to_json((replacing != nullptr ? replacing : file)->input.shown);
+      return;
+    }
   }
 }
 

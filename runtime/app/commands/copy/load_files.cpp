@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
 #include <sys/stat.h>
 
@@ -123,22 +124,15 @@ bool selection_amends_ledger(const fs::path& work) {
   return value_field(read_selection(work).value_or(nullptr), "amends") == true;
 }
 
-Result<void> check_upsert_keeps_columns(const CopyOptions& options, const fs::path& work, const TableFacts& table, const LoadPlan& plan) {
-  if (!options.upsert || !plan.has_columns || !selects_files(options) || (options.bad_rows.empty() && !plan.is_sparse)) return {};
-  SLUICE_TRY(const json::value list, read_selection(work));
-  const json::array& deletions = array_field(list, "deletions");
-  const json::array& loaded = plan.load.at("columns").as_array();
-  for (const ColumnFacts& column : deletions.empty() ? std::vector<ColumnFacts>() : table.columns) {
-    const auto is_it = [&](const json::value& each) { return text_field(each, "name") == column.name; };
-    if (column.generated || column.name.starts_with(values::kOriginalPrefix) || std::ranges::any_of(loaded, is_it)) continue;
-    return fail(copy_failure(
-        "source", "",
-        fmt::format("{} has changed, and replacing its rows would clear their column {}", text_field(deletions.front(), "file"),
-                    column.name),
-        plan.is_sparse ? "Load this file alone with --upsert and without --new-files or --follow. The rows that it no longer has then stay."
-                       : "Run the command once without --bad-rows."));
+json::array unloaded_columns(const TableFacts& table, const LoadPlan& plan) {
+  std::set<std::string> loaded;
+  for (const json::value& column : plan.load.at("columns").as_array()) loaded.insert(text_field(column, "name"));
+  json::array names;
+  for (const ColumnFacts& column : table.columns) {
+    if (!column.generated && !column.name.starts_with(values::kOriginalPrefix) && !loaded.contains(column.name))
+      names.emplace_back(column.name);
   }
-  return {};
+  return names;
 }
 
 Result<void> check_selection_unchanged(const fs::path& work) {

@@ -29,9 +29,8 @@ namespace sluice::app {
 [[nodiscard]] Result<boost::json::value> selected_inputs(const std::filesystem::path& work);
 // Whether the survey's list must be recorded even without new rows, because a file was renamed or has lost all its rows.
 [[nodiscard]] bool selection_amends_ledger(const std::filesystem::path& work);
-// A direct upsert deletes all rows of a changed file before it writes. Fails if they have a column that the input cannot fill again.
-[[nodiscard]] Result<void> check_upsert_keeps_columns(const CopyOptions& options, const std::filesystem::path& work,
-                                                      const TableFacts& table, const LoadPlan& plan);
+// The table's columns that the plan does not fill.
+[[nodiscard]] boost::json::array unloaded_columns(const TableFacts& table, const LoadPlan& plan);
 // Fails if a local file on that list has changed since the survey.
 [[nodiscard]] Result<void> check_selection_unchanged(const std::filesystem::path& work);
 

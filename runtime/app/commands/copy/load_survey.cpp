@@ -83,7 +83,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   SLUICE_TRY(LoadPlan plan, plan_load(options, std::move(survey), table, job.destination.kind, untyped_inspector(endpoints, table)));
   if (plan.selection && plan.has_columns) {
     SLUICE_TRY(plan.source["inputs"], selected_inputs(work));
-    SLUICE_CHECK(check_upsert_keeps_columns(options, work, table, plan));
+    if (options.upsert && !options.file_column.empty()) plan.load["unloaded"] = unloaded_columns(table, plan);
   }
   const bool has_parquet_directory = job.fills_directory_once() && value_field(job.request.sink.plugin_config, "format") == "parquet";
   plan.source["writes_parquet"] = has_parquet_directory || job.file_format == "parquet";
