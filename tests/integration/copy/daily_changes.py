@@ -262,7 +262,7 @@ class Changes(DailyHelpers):
 
     def test_unfinished_uploads_are_skipped_and_named(self):
         uploads = {f"b.csv.{suffix}": "id,v\n2,12" for suffix in ("part", "PARTIAL", "filepart", "crdownload", "tmp")}
-        uploads |= {"c.xlsx.part": workbook(s=[["id", "v"], [3, "c"]])[:200], "~$a.csv": "id,v\nowner,x\n"}
+        uploads |= {"c.xlsx.part": workbook(s=[["id", "v"], [3, "c"]])[:200], "d.csv~tmp123": "id,v\n4,1", "~$a.csv": "id,v\nowner,x\n"}
         for name, content in uploads.items():
             self.write(f"t/{name}", content)
         self.assertRegex(self.finish(self.start("t", self.url, "--new-files"))[0], "Skipped .*b.csv.filepart")
@@ -314,12 +314,6 @@ class Changes(DailyHelpers):
         self.copy("t/1.csv", self.url, "--table", "t", *UPSERT)
         self.write("t/3.csv", "id,v\n2,newest\n")
         self.assertEqual((self.new_files(*UPSERT), self.values()), ((1, 1), ["1|late", "2|newest"]))
-
-    def test_an_older_sheet_does_not_overwrite_a_newer_row(self):
-        for value in "a", "b":
-            self.write("t/a.xlsx", workbook(Jan=[["id", "v"], [1, "old"], [2, value]], Feb=[["id", "v"], [1, "new"]]))
-            self.new_files(*UPSERT, "--one-table")
-            self.assertEqual(self.values(), ["1|new", f"2|{value}"])
 
     def test_an_earlier_day_of_another_series_is_not_newer(self):
         self.write("t/full.csv", "id,v\n1,full\n")

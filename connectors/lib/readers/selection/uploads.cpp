@@ -15,14 +15,15 @@ namespace {
 
 constexpr std::string_view kOfficeLockPrefix = "~$";
 constexpr auto kUploadSuffixes =
-    std::to_array<std::string_view>({".part", ".partial", ".filepart", ".crdownload", ".opdownload", ".download", ".tmp", ".temp",
+    std::to_array<std::string_view>({".part", ".partial", ".filepart", ".crdownload", ".opdownload", ".download", ".temp", ".upload",
                                      ".uploading", ".inprogress", ".incomplete", "._copying_"});
 
 }  // namespace
 
 bool has_temporary_name(const std::string& path) {
   const std::string name = folded_name(without_directory(path));
-  return name.starts_with(kOfficeLockPrefix) ||
+  const std::string_view unnumbered = std::string_view(name).substr(0, name.find_last_not_of("0123456789") + 1);
+  return name.starts_with(kOfficeLockPrefix) || unnumbered.ends_with(".tmp") || unnumbered.ends_with("~tmp") ||
          std::ranges::any_of(kUploadSuffixes, [&](std::string_view suffix) { return name.ends_with(suffix); });
 }
 
