@@ -72,8 +72,8 @@ std::shared_ptr<const InputList> InputList::load(const std::string& path) {
     JsonDocument document;
     for (const JsonValue entry : document.parse(json.view())["files"]) {
       const std::string_view name = entry["is_unpacked"].as_bool() == true ? entry["name"].text() : "";
-      list->entries_.emplace(entry["path"].text(),
-                             Entry{std::string(name), read_sheet_facts(entry["sheet"]), entry["is_csv"].as_bool() == true});
+      list->entries_.emplace(entry["path"].text(), Entry{std::string(name), read_sheet_facts(entry["sheet"]),
+                                                         entry["is_csv"].as_bool() == true, list->entries_.size() + 1});
     }
   } catch (const RecordError& error) {
     throw ConfigError("/list_file", fmt::format("{} is not a valid list: {}", path, error.what()));

@@ -52,7 +52,8 @@ class InputList {
   struct Entry {
     std::string name;  // of an unpacked file: the path of its archive or workbook, a slash, and its name in there
     std::shared_ptr<const SheetFacts> sheet;
-    bool is_csv = false;  // like the files beside it, although neither its name nor its content shows that
+    bool is_csv = false;     // like the files beside it, although neither its name nor its content shows that
+    std::size_t number = 0;  // in the list, from 1
   };
 
   // Returns null if `path` is empty. Throws ConfigError.

@@ -315,6 +315,12 @@ class Changes(DailyHelpers):
         self.write("t/3.csv", "id,v\n2,newest\n")
         self.assertEqual((self.new_files(*UPSERT), self.values()), ((1, 1), ["1|late", "2|newest"]))
 
+    def test_an_older_sheet_does_not_overwrite_a_newer_row(self):
+        for value in "a", "b":
+            self.write("t/a.xlsx", workbook(Jan=[["id", "v"], [1, "old"], [2, value]], Feb=[["id", "v"], [1, "new"]]))
+            self.new_files(*UPSERT, "--one-table")
+            self.assertEqual(self.values(), ["1|new", f"2|{value}"])
+
     def test_an_earlier_day_of_another_series_is_not_newer(self):
         self.write("t/full.csv", "id,v\n1,full\n")
         self.new_files(*UPSERT)

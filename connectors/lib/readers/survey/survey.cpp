@@ -277,6 +277,7 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   for (SurveyInput& input : inputs) {
     const InputList::Entry* const entry = options.list != nullptr ? options.list->find(input.path) : nullptr;
     input.is_csv = entry != nullptr && entry->is_csv;
+    if (entry != nullptr && entry->sheet) input.sheet_number = entry->number;
   }
   if (given["skips_unfinished"].as_bool() == true) std::erase_if(inputs, has_no_row_yet);
   // The sheets of a workbook keep their order.
