@@ -19,7 +19,8 @@ constexpr const char* kPostgresReferences = R"(
     SELECT k.oid, conrelid::regclass, (conrelid IN (TABLE own))::int, c.attname,
       CASE WHEN has_table_privilege(conrelid, 'SELECT') AND NOT row_security_active(conrelid) THEN p.attname::text ELSE '' END
     FROM pg_constraint k, unnest(conkey, confkey) u(child, parent), pg_attribute c, pg_attribute p
-    WHERE confrelid IN (TABLE own) AND conparentid = 0 AND (c.attrelid, c.attnum, p.attrelid, p.attnum) = (conrelid, child, confrelid, parent)
+    WHERE confrelid IN (TABLE own) AND conparentid = 0
+       AND (c.attrelid, c.attnum, p.attrelid, p.attnum) = (conrelid, child, confrelid, parent)
       AND (confdeltype IN ('c', 'n', 'd')
         OR (NOT (condeferred AND confdeltype = 'a') AND has_table_privilege(conrelid, 'SELECT') AND NOT row_security_active(conrelid))))";
 constexpr const char* kMysqlReferences = R"(

@@ -12,8 +12,8 @@ std::vector<std::string> ValueSearch::filled(const std::vector<std::string>& col
   if (columns.empty()) return {};
   std::string tests;
   for (const std::string& column : columns) {
-    append_item(tests, fmt::format("CASE WHEN EXISTS (SELECT 1 FROM {} WHERE length({}) > 0) THEN 1 ELSE 0 END", table,
-                                   quote(column, name_quote)));
+    append_item(
+        tests, fmt::format("CASE WHEN EXISTS (SELECT 1 FROM {} WHERE length({}) > 0) THEN 1 ELSE 0 END", table, quote(column, name_quote)));
   }
   const std::vector<std::string> flags = select("SELECT " + tests).at(0);
   std::vector<std::string> found;

@@ -146,7 +146,8 @@ PRODUCT = ("core/", "codec/", "sdk/", "runtime/", "connectors/", "templates/")
 # They create Sluice's own tables, or create or name the user's.
 TABLE_CREATORS = ("connectors/lib/postgres/private_table.cpp", "connectors/lib/mysql/private_table.cpp", "connectors/sinks/sqlite_sink/src/tables.cpp",
                   "sdk/", "templates/", "runtime/", "connectors/sinks/clickhouse_sink/", "connectors/sources/",
-                  *(f"connectors/sinks/{sink}_sink/src/{name}.cpp" for sink in ("postgres", "mysql") for name in ("schema_follower", "table_load")),
+                  *(f"connectors/sinks/{sink}_sink/src/{name}.cpp" for sink in ("postgres", "mysql")
+                    for name in ("schema_follower", "table_load", "table_load_publish")),
                   "connectors/sinks/postgres_sink/src/target_table.cpp", "connectors/sinks/postgres_sink/src/cures.cpp",
                   "connectors/sinks/mysql_sink/src/row_tables.cpp", "connectors/lib/postgres/cutover_columns.cpp")
 # Signs of a second parser or planner: the pattern, an example, the files that may have it, and what to use instead.
