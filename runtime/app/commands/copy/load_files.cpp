@@ -19,6 +19,7 @@
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/load_options.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
 
