@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <utility>
 
 #include "connectors/lib/readers/plan/spellings.hpp"
 
@@ -52,11 +53,14 @@ std::string CellRange::text() const {
 std::optional<TableRange> TableRange::parse(std::string_view text) {
   std::optional<TableRange> range;
   for (std::size_t start = 0, end = 0; start <= text.size(); start = end + 1) {
-    end = std::min(text.find(',', start), text.size());
+    end = std::min(text.find_first_of(range ? "," : ",/", start), text.size());
     const std::optional<CellRange> part = CellRange::parse(text.substr(start, end - start));
     if (!part) return std::nullopt;
     if (!range) {
       range = TableRange{.bounds = *part, .names_first_row = readers::is_ascii_digit(text[text.find(':') - 1])};
+      if (!text.substr(end).starts_with('/')) continue;
+      if (part->last.row - part->first.row >= kHeaderRowsMax) return std::nullopt;
+      range->header_from = std::exchange(range->bounds.first.row, part->last.row);
       continue;
     }
     CellRange& bounds = range->bounds;

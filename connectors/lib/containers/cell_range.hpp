@@ -13,6 +13,7 @@ namespace sluice::containers {
 inline constexpr std::uint32_t kSheetColumnsMax = 16'384;
 // Excel allows 1,048,576, and other writers more.
 inline constexpr std::uint32_t kSheetRowsMax = 100'000'000;
+inline constexpr std::uint32_t kHeaderRowsMax = 20;
 
 // "AB" for 28.
 [[nodiscard]] std::string column_letters(std::uint32_t column);
@@ -56,7 +57,8 @@ struct TableRange {
     std::uint32_t last;
   };
 
-  // Reads a range, or Excel's union of ranges with the same columns from top to bottom, such as A4:E4,A6:E538.
+  // Reads a range, or Excel's union of ranges with the same columns from top to bottom, such as A4:E4,A6:E538. A slash in place
+  // of the first comma makes all rows before it the header.
   [[nodiscard]] static std::optional<TableRange> parse(std::string_view text);
 
   [[nodiscard]] bool has_row(std::uint32_t row) const;
@@ -64,6 +66,7 @@ struct TableRange {
   CellRange bounds = {};
   std::vector<Gap> gaps = {};  // from top to bottom
   bool names_first_row = false;
+  std::uint32_t header_from = 0;  // the top row of a header that ends in the first row of `bounds`, or 0
 };
 
 }  // namespace sluice::containers

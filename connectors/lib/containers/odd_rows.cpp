@@ -22,6 +22,8 @@ constexpr double kNearSumTolerance = 0.001;
 constexpr double kSubtotalLevelsMax = 4;
 constexpr double kRoundNumber = 100;
 constexpr std::size_t kSentenceBytesMin = 20;
+constexpr std::uint64_t kGroupRowsMax = 100;
+constexpr std::size_t kGroupColumnsMin = 3;
 
 double summand_of(const StoredCell& cell) {
   double number = 0;
@@ -147,6 +149,7 @@ void OddRowFinder::add_data(std::uint32_t row, std::span<const StoredCell> cells
   narrowest_ = std::min(narrowest_, shape.filled);
   widest_ = std::max(widest_, shape.filled);
   found_.data.last.row = row;
+  starts_with_subtotal_ = starts_with_subtotal_ || (rows_ <= kGroupRowsMax && ends_first_group());
 }
 
 void OddRowFinder::add(std::uint32_t row, std::span<const StoredCell> cells) {
@@ -188,12 +191,24 @@ bool OddRowFinder::starts_with_total() const {
   return summands >= kCertainSummands;
 }
 
+// Whether the first row is the sum of the rows so far. Every row is tried, so one column could match by chance.
+bool OddRowFinder::ends_first_group() const {
+  std::size_t compared = 0;
+  std::size_t matches = 0;
+  for (const Column& column : columns_) {
+    if (column.first == 0 || column.summands <= kLikelySummands) continue;
+    ++compared;
+    matches += std::abs(column.first) > column.largest && is_near_sum(column.first, column.sum - column.first, kExactSumTolerance) ? 1 : 0;
+  }
+  return matches >= kGroupColumnsMin && matches * 2 > compared;
+}
+
 OddRows OddRowFinder::result() const {
   // A column whose every cell adds up the cells above it has no totals.
   if (found_.total_count + pending_count_ > rows_) return {};
   OddRows found = found_;
   found.has_total_below = pending_count_ > 0;
-  if (starts_with_total()) {
+  if (starts_with_subtotal_ || starts_with_total()) {
     found.totals.insert(found.totals.begin(), first_row_);
     ++found.total_count;
   }

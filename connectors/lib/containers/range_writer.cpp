@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "connectors/lib/containers/odd_rows.hpp"
+#include "connectors/lib/containers/stacked_header.hpp"
 #include "connectors/lib/readers/plan/sheet_values.hpp"
 
 namespace sluice::containers {
@@ -72,6 +73,10 @@ class RangeWriter {
         finder_(facts_.first_row != 0) {}
 
   std::optional<readers::SurveyInput> write(const std::string& shown) && {
+    if (range_.header_from != 0) {
+      const auto& [first, last] = range_.bounds;
+      joined_header_ = join_header_rows(cells_, {{range_.header_from, first.column}, {first.row, last.column}}, space_);
+    }
     scan([&](std::uint32_t row, std::span<const StoredCell> cells) { survey_row(row, cells); });
     if (filled_rows_ == 0) return std::nullopt;
     if (names_.empty() && first_filled_row_ != facts_.first_row) facts_.first_row = 0;
@@ -96,8 +101,12 @@ class RangeWriter {
 
   template <typename Visit>
   void scan(const Visit& visit) {
+    std::vector<StoredCell> header;
+    header.reserve(joined_header_.size());
+    for (const auto& [column, name] : joined_header_) header.push_back({.column = column, .text = name});
+    if (!header.empty()) visit(range_.bounds.first.row, header);
     cells_.scan(range_.bounds, [&](std::uint32_t row, std::span<const StoredCell> cells) {
-      if (range_.has_row(row)) visit(row, cells);
+      if (range_.has_row(row) && (header.empty() || row > range_.bounds.first.row)) visit(row, cells);
     });
   }
 
@@ -168,7 +177,7 @@ class RangeWriter {
     facts_.odd = {.first_row = odd.totals.empty() ? odd.first_below : odd.totals.front(),
                   .rows = listed_rows(odd),
                   .first_column = column_letters(odd.data.first.column),
-                  .range_end = odd.total_count == odd.totals.size() ? range_without(odd, range_) : ""};
+                  .range_end = odd.total_count == odd.totals.size() && range_.header_from == 0 ? range_without(odd, range_) : ""};
   }
 
   // Each row keeps its number as that of its line.
@@ -197,6 +206,7 @@ class RangeWriter {
   SheetCells& cells_;
   TableRange range_;
   std::vector<std::string> names_;
+  std::map<std::uint32_t, std::string> joined_header_;
   readers::SheetFacts facts_;
   bool is_declared_;
   Workspace& space_;

@@ -56,8 +56,9 @@ std::optional<SheetChoice> SheetChoices::take(std::size_t index, NameMatch match
   if (equals > 0) choice.range = TableRange::parse(rest.substr(1, equals - 1));
   if (equals > 0 && !choice.range) {
     refuse(choice.text, fmt::format("{:?} is not a range; write its top left and bottom right cells as in A3:F20, leave its end open as in "
-                                    "A3:F, or join rows of the same columns as in A3:F3,A5:F20",
-                                    rest.substr(1, equals - 1)));
+                                    "A3:F, join rows of the same columns as in A3:F3,A5:F20, or put up to {} header rows before a slash as "
+                                    "in A3:F4/A5:F",
+                                    rest.substr(1, equals - 1), kHeaderRowsMax));
   } else if (equals < rest.size() && choice.table.empty()) {
     refuse(choice.text, "the name of a table must follow the =");
   } else {

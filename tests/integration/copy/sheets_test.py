@@ -282,6 +282,18 @@ class Rules(SheetHelpers, SqliteCase):
                 self.assertEqual([shlex.split(each) for each in re.findall(r"pass (.*) to leave", " ".join(notes))],
                                  [["--sheet", f"{name}!{sheets[name][1]}"]])
 
+    def test_the_rows_before_a_slash_are_joined_into_one_header(self):
+        rows = [["Report"], ["region", 2025, None, 2026, None, "remark"], [None, "in", "out", "in", "out"], ["all", 3, 5, 7, 9], ["north", 1, 2, 3, 4, "x"]]
+        self.book(workbook(s=rows), "--sheet", "s!A2:F3/A5:F=t")
+        self.assertEqual(self.sql('SELECT region, "2025 in", "2025 out", "2026 in", "2026 out", remark FROM t'), "north|1|2|3|4|x")
+        for wrong in ("A2:F3/", "A2:F/A5:F", "A2:F3/A3:F", "A2:F3/A4:F4/A5:F", "A1:F30/A31:F"):
+            self.assertIn("is not a range", self.finish(self.start("t.xlsx", self.url, "--sheet", f"s!{wrong}"), 2)[1])
+
+    def test_a_subtotal_above_its_group_is_named(self):
+        parts_of_group = [[f"part {n}", n, 2 * n + 1, n * n] for n in (3, 8, 5, 2)]
+        rows = [["kind", "a", "b", "c"], ["group", 18, 40, 102], *parts_of_group, ["other", 7, 4, 11]]
+        self.assertIn("Row 2 looks like a total", self.book(workbook(s=rows))["plan"]["notes"][0])
+
     def test_a_total_that_moves_into_a_range_is_named(self):
         rows = [*ITEMS, ["lamp", 5], [], ["provisional"]]
         self.assertEqual(self.book(workbook(s=rows), "--sheet", "s!A1:B6=t")["plan"]["notes"], [])
