@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "connectors/lib/readers/csv_types.hpp"
-#include "connectors/lib/readers/plan/sheet_values.hpp"
+#include "connectors/lib/readers/plan/row_splitter.hpp"
 
 namespace sluice::containers {
 
