@@ -3,6 +3,8 @@
 
 #include <cstdio>
 
+#include <malloc.h>
+
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
@@ -137,6 +139,11 @@ void CopyRun::fill(bool shows_log) {
   CopyWatch watch(state_.console, job, endpoints_.sink(), [this](CopyOutcome outcome) { return publish(std::move(outcome)); });
   watch.expect_rows(number_or_zero(state_.attempt.plan, "rows"));
   publication_->accompany(watch);
+  if (job.output.format == "parquet") {
+    // glibc would raise both limits, and the buffers of row groups would then fragment the heap by about 20 MiB.
+    ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
+    ::mallopt(M_TRIM_THRESHOLD, 4 << 20);
+  }
   watch.run(endpoints_, shows_log);
 }
 
