@@ -135,7 +135,7 @@ class Rules(SqliteCase):
             self.assertEqual(self.copy(*arguments)["tables"], tables)
         out, err = self.finish(self.start("shop", self.url, "--replace"))
         self.assertRegex(err, r"customers +customers.csv\norders +orders.csv\n")
-        self.assertIn("orders.csv: Copied 1 row to orders in shop.db.\nCopied 2 rows of 2 tables", out)
+        self.assertRegex(out, r"orders.csv: Copied 1 row to orders in shop.db.\nSkipped table shop: it keeps its rows.*\nCopied 2 rows of 2 tables")
 
     def test_bad_rows_of_all_tables_go_to_one_file(self):
         self.write("in.zip", archive({"a.csv": CUSTOMERS + "2,Bob\n", "b.csv": ORDERS + "8\n"}))

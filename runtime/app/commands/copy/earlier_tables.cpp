@@ -183,7 +183,11 @@ class EarlierNames {
     }
     // The ledger would have the files of a user's own table, if that had been loaded from this SOURCE.
     const Heirs heirs = is_ours || loads_.is_ledger_denied() ? find_heirs(candidates, paths_of_whole(job_, loads_)) : Heirs();
-    if (!heirs.members.empty()) {
+    if (heirs.members.size() == tables_.size()) {
+      // The input has gained no member, so --one-table has merged these. Without it, the user asks for separate tables.
+      if (selects_files(job_.options)) return fail(unknown_heir(job_, tables_));
+      if (namesake == nullptr) note_resemblance(loads_.whole.name);
+    } else if (!heirs.members.empty()) {
       give_whole_table_to(heirs.members);
     } else if (namesake == nullptr) {
       if (heirs.is_doubtful || (was_whole() && std::ranges::none_of(candidates, &HeirCandidate::has_own_table)))
@@ -402,14 +406,13 @@ Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, con
 
 Result<std::vector<InputTable>> find_earlier_member(const Console& console, const CopyJob& job, const WorkDirectory& work,
                                                     const std::vector<InputTable>& tables) {
-  const std::vector<InputTable> none;
   if (job.options.tables.size() != 1 || tables.size() < 2 || !job.is_sql_load() || !has_free_table_names(job) ||
       std::ranges::none_of(tables, has_unpacked_files))
-    return none;
+    return {};
   SLUICE_TRY(const EarlierLoads loads, ask_for_earlier_loads(console, job, work, {}, tables));
-  if (!loads.whole.is_present() || !(loads.whole.has_ledger_entries() || loads.is_ledger_denied())) return none;
+  if (!loads.whole.is_present() || !(loads.whole.has_ledger_entries() || loads.is_ledger_denied())) return {};
   const Heirs heirs = find_heirs(heir_candidates(job, loads, tables), paths_of_whole(job, loads));
-  if (heirs.members.empty()) return none;
+  if (heirs.members.empty()) return {};
   InputTable heir = merged_members(tables, heirs.members);
   // A further file in a directory may be the next one for this table, so leaving it out could lose rows.
   const auto container = [](const InputFile& file) { return file.is_unpacked ? file.name.substr(0, file.name.rfind('/')) : ""; };
@@ -417,7 +420,7 @@ Result<std::vector<InputTable>> find_earlier_member(const Console& console, cons
   for (const InputFile& file : heir.files) containers.insert(container(file));
   const auto is_beside_heir = [&](const InputFile& file) { return file.is_unpacked && containers.contains(container(file)); };
   for (std::size_t i = 0; i < tables.size(); ++i) {
-    if (!std::ranges::binary_search(heirs.members, i) && !std::ranges::all_of(tables[i].files, is_beside_heir)) return none;
+    if (!std::ranges::binary_search(heirs.members, i) && !std::ranges::all_of(tables[i].files, is_beside_heir)) return {};
   }
   heir.name = job.options.tables.front();
   heir.is_named_by_file = false;
