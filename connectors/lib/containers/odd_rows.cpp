@@ -143,6 +143,9 @@ void OddRowFinder::add_data(std::uint32_t row, std::span<const StoredCell> cells
     (is_first ? column.first : column.largest) = is_first ? number : std::max(column.largest, std::abs(number));
   }
   if (is_first) first_row_ = row;
+  // The total of percentages or averages is no sum, so only its label shows it.
+  const std::string_view label = cells.front().text;
+  if (is_first && shape.values > 0 && (label == "Total" || label.starts_with("Total "))) starts_with_subtotal_ = true;
   ++rows_;
   rows_with_values_ += shape.values > 0 ? 1 : 0;
   cells_ += shape.filled;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds the totals and notes among a sheet's rows by their shape, their sums and their formulas. No word decides, and the result is only
-// advice: it changes neither the header nor the rows that are loaded.
+// Finds the totals and notes among a sheet's rows by their shape, their sums and their formulas. The result is only advice: it changes
+// neither the header nor the rows that are loaded.
 #pragma once
 
 #include <cstdint>

@@ -294,6 +294,10 @@ class Rules(SheetHelpers, SqliteCase):
         rows = [["kind", "a", "b", "c"], ["group", 18, 40, 102], *parts_of_group, ["other", 7, 4, 11]]
         self.assertIn("Row 2 looks like a total", self.book(workbook(s=rows))["plan"]["notes"][0])
 
+    def test_a_total_of_percentages_above_its_parts_is_named(self):
+        rows = [["area", "rate"], ["Total of all areas", 4.5], ["north", 4.2], ["south", 5.8], ["east", 2.1]]
+        self.assertIn("Row 2 looks like a total", self.book(workbook(s=rows))["plan"]["notes"][0])
+
     def test_a_total_that_moves_into_a_range_is_named(self):
         rows = [*ITEMS, ["lamp", 5], [], ["provisional"]]
         self.assertEqual(self.book(workbook(s=rows), "--sheet", "s!A1:B6=t")["plan"]["notes"], [])

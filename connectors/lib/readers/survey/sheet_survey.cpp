@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/readers/csv_types.hpp"
 #include "connectors/lib/readers/plan/sheet_values.hpp"
 
@@ -92,8 +94,9 @@ std::span<const CsvCell> SheetPass::add_row(std::span<const CsvCell> cells, cons
     if (!column.other_cell.empty() || cells_[i].is_null || text.empty() || is_missing_word(text)) continue;
     has_clock_[i] = is_duration_text(text);
     if (has_clock_[i]) continue;
-    column.other_cell = fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(text.substr(0, kOtherCellBytesMax)),
-                                    json_quoted(place.file_name()), place.line);
+    JsonWriter json(column.other_cell);
+    json.begin_object().key("text").raw(json_quoted(text.substr(0, kOtherCellBytesMax)));
+    json.key("file").raw(json_quoted(place.file_name())).key("line").number(place.line).end_object();
   }
   return cells_;
 }

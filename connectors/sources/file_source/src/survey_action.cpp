@@ -5,6 +5,8 @@
 #include <chrono>
 #include <utility>
 
+#include <sluice/json_writer.hpp>
+
 #include "connectors/lib/containers/sheet_choices.hpp"
 #include "connectors/lib/containers/unpack.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
@@ -108,7 +110,11 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
 std::string survey_files(const FileSetOptions& options, std::string_view arguments, const std::stop_token& stop) {
   std::string usage_problem;
   std::vector<readers::SurveyInput> inputs = list_inputs(options, arguments, usage_problem, stop);
-  if (!usage_problem.empty()) return fmt::format(R"({{"usage_problem":{}}})", readers::json_quoted(usage_problem));
+  if (!usage_problem.empty()) {
+    std::string result;
+    JsonWriter(result).begin_object().key("usage_problem").raw(readers::json_quoted(usage_problem)).end_object();
+    return result;
+  }
   for (const readers::SurveyInput& input : inputs) {
     if (input.is_matched) options.tail.partition_types->observe(input.shown);
   }
