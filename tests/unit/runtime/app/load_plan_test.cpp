@@ -74,7 +74,7 @@ TEST(LoadPlan, ACorrectedCommandIsQuotedAndHasNoPassword) {
 TEST(LoadPlan, TheFactsOfAnotherReleaseAreRead) {
   const auto table = parsed_as<TableFacts>(boost::json::parse(R"({"name":"t","exists":true,"has_rows":null,"key":7,"later":1})"));
   EXPECT_TRUE(table.may_have_rows());
-  EXPECT_EQ(as_json(table), boost::json::parse(R"({"name":"t","exists":true,"key":[],"columns":[]})"));
+  EXPECT_EQ(as_json(table), boost::json::parse(R"({"name":"t","exists":true,"key":[],"columns":[],"neighbours":[]})"));
   EXPECT_FALSE(parsed_as<TableFacts>(as_json(TableFacts{.has_rows = false})).may_have_rows());
 }
 
