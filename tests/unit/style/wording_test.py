@@ -16,6 +16,7 @@ SQL_TYPE = re.compile(r"time zone|varying|unsigned|double precision")
 # Text of a server, a library or a file format that Sluice's source also contains.
 FOREIGN = {
     "connectors/lib/aws/files.cpp": {"profile "},
+    "connectors/lib/containers/odd_rows.cpp": {"Total "},
     "connectors/lib/cutover/translator.cpp": {"is distinct from"},
     "connectors/lib/pg_dump/dump_parser.cpp": {"SET default_"},
     "connectors/lib/postgres/compared_table.cpp": {"object array"},

@@ -396,7 +396,8 @@ void FileSelection::write_list(const Conventions& conventions) const {
     entry.date_orders = std::has_single_bit(conventions.date_orders) ? conventions.date_orders : 0;
     if (conventions.has_decimal_point != conventions.has_decimal_comma) entry.decimal_separator = conventions.has_decimal_point ? '.' : ',';
     const std::vector<std::uint64_t> replaces = replaced_entries(file, entries);
-    amends = amends || (known != nullptr ? known->path != file.path : !file.entries().empty());
+    // Another SOURCE may have a mere copy, whose original must keep its entry.
+    amends = amends || (known != nullptr ? known->path != file.path && known->source == source_ : !file.entries().empty());
     if (file.loaded) entry.loaded_at = loaded_at;
     if (file.loaded && !file.is_emptied) {
       const bool is_copy = !file.copy.empty();
