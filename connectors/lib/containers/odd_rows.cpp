@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include "connectors/lib/readers/survey/csv_sample.hpp"
+#include "connectors/lib/readers/survey/line_batch.hpp"
 
 namespace sluice::containers {
 namespace {
@@ -22,8 +23,6 @@ constexpr double kNearSumTolerance = 0.001;
 constexpr double kSubtotalLevelsMax = 4;
 constexpr double kRoundNumber = 100;
 constexpr std::size_t kSentenceBytesMin = 20;
-constexpr std::uint64_t kGroupRowsMax = 100;
-constexpr std::size_t kGroupColumnsMin = 3;
 
 double summand_of(const StoredCell& cell) {
   double number = 0;
@@ -41,6 +40,14 @@ bool is_wording(const StoredCell& cell) {
 }
 
 }  // namespace
+
+void OddRows::add_total(std::uint32_t row) {
+  const auto place = std::ranges::lower_bound(totals, row);
+  if (place != totals.end() && *place == row) return;
+  ++total_count;
+  totals.insert(place, row);
+  if (totals.size() > kListedTotalsMax) totals.pop_back();
+}
 
 OddRowFinder::Shape OddRowFinder::shape_of(std::span<const StoredCell> cells) {
   if (columns_.size() <= cells.back().column) columns_.resize(cells.back().column + 1);
@@ -120,14 +127,14 @@ void OddRowFinder::begin_table(std::uint32_t row, std::span<const StoredCell> he
 
 void OddRowFinder::add_data(std::uint32_t row, std::span<const StoredCell> cells, const Shape& shape) {
   if (found_.first_below != 0) {
-    const std::size_t free = kListedTotalsMax - found_.totals.size();
-    std::ranges::copy(std::span(pending_totals_).first(std::min(free, pending_totals_.size())), std::back_inserter(found_.totals));
-    found_.total_count += std::exchange(pending_count_, 0);
+    for (const std::uint32_t total : pending_totals_) found_.add_total(total);
+    found_.total_count += std::exchange(pending_count_, 0) - pending_totals_.size();
     pending_totals_.clear();
     found_.first_below = found_.last_below = 0;
     is_apart_ = false;
   }
   const bool is_first = rows_with_values_ == 0;
+  numbers_.clear();
   for (const StoredCell& cell : cells) {
     use_column(cell.column);
     Column& column = columns_[cell.column];
@@ -139,20 +146,20 @@ void OddRowFinder::add_data(std::uint32_t row, std::span<const StoredCell> cells
     const double number = summand_of(cell);
     ++column.values;
     column.summands += number != 0 ? 1 : 0;
+    if (number != 0) numbers_.push_back({cell.column, number});
     column.sum += number;
     (is_first ? column.first : column.largest) = is_first ? number : std::max(column.largest, std::abs(number));
   }
   if (is_first) first_row_ = row;
   // The total of percentages or averages is no sum, so only its label shows it.
-  const std::string_view label = cells.front().text;
-  if (is_first && shape.values > 0 && (label == "Total" || label.starts_with("Total "))) starts_with_subtotal_ = true;
+  if (is_first && shape.values > 0 && readers::is_total_label(cells.front().text)) found_.add_total(row);
+  for (const std::uint32_t total : groups_.add(row, numbers_)) found_.add_total(total);
   ++rows_;
   rows_with_values_ += shape.values > 0 ? 1 : 0;
   cells_ += shape.filled;
   narrowest_ = std::min(narrowest_, shape.filled);
   widest_ = std::max(widest_, shape.filled);
   found_.data.last.row = row;
-  starts_with_subtotal_ = starts_with_subtotal_ || (rows_ <= kGroupRowsMax && ends_first_group());
 }
 
 void OddRowFinder::add(std::uint32_t row, std::span<const StoredCell> cells) {
@@ -194,27 +201,12 @@ bool OddRowFinder::starts_with_total() const {
   return summands >= kCertainSummands;
 }
 
-// Whether the first row is the sum of the rows so far. Every row is tried, so one column could match by chance.
-bool OddRowFinder::ends_first_group() const {
-  std::size_t compared = 0;
-  std::size_t matches = 0;
-  for (const Column& column : columns_) {
-    if (column.first == 0 || column.summands <= kLikelySummands) continue;
-    ++compared;
-    matches += std::abs(column.first) > column.largest && is_near_sum(column.first, column.sum - column.first, kExactSumTolerance) ? 1 : 0;
-  }
-  return matches >= kGroupColumnsMin && matches * 2 > compared;
-}
-
 OddRows OddRowFinder::result() const {
   // A column whose every cell adds up the cells above it has no totals.
   if (found_.total_count + pending_count_ > rows_) return {};
   OddRows found = found_;
   found.has_total_below = pending_count_ > 0;
-  if (starts_with_subtotal_ || starts_with_total()) {
-    found.totals.insert(found.totals.begin(), first_row_);
-    ++found.total_count;
-  }
+  if (starts_with_total()) found.add_total(first_row_);
   return found;
 }
 

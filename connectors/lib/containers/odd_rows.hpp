@@ -8,6 +8,7 @@
 #include <span>
 #include <vector>
 
+#include "connectors/lib/containers/group_totals.hpp"
 #include "connectors/lib/containers/sheet_cells.hpp"
 
 namespace sluice::containers {
@@ -19,6 +20,8 @@ struct OddRows {
   std::uint32_t last_below = 0;
   bool has_total_below = false;
   CellRange data = {};  // from the header to the last row of data
+
+  void add_total(std::uint32_t row);
 };
 
 class OddRowFinder {
@@ -59,7 +62,6 @@ class OddRowFinder {
   [[nodiscard]] Total find_total(std::span<const StoredCell> cells, const Shape& shape, bool differs) const;
   [[nodiscard]] bool is_note(std::span<const StoredCell> cells, const Shape& shape, bool is_apart) const;
   [[nodiscard]] bool starts_with_total() const;
-  [[nodiscard]] bool ends_first_group() const;
   void begin_table(std::uint32_t row, std::span<const StoredCell> header);
   void add_data(std::uint32_t row, std::span<const StoredCell> cells, const Shape& shape);
   void use_column(std::uint32_t column);
@@ -76,7 +78,8 @@ class OddRowFinder {
   std::uint64_t rows_with_values_ = 0;
   std::uint64_t cells_ = 0;
   std::size_t narrowest_ = SIZE_MAX;
-  bool starts_with_subtotal_ = false;
+  GroupTotals groups_;
+  std::vector<GroupTotals::Number> numbers_;  // of the last row
   // These describe the odd rows since the last row of data.
   std::vector<std::uint32_t> pending_totals_;
   std::uint64_t pending_count_ = 0;

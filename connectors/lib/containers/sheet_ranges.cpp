@@ -90,6 +90,7 @@ std::vector<SheetRange> default_ranges(const SheetHead& head, SheetCells& cells)
 
 SheetRange range_of_choice(const SheetHead& head, const TableRange& given) {
   SheetRange range{.request = {.range = given, .facts = {.first_row = given.names_first_row ? given.bounds.first.row : 0}}};
+  range.request.facts.has_chosen_range = true;
   range.request.facts.has_chosen_end = !given.bounds.is_open_ended();
   if (range.request.facts.has_chosen_end) return range;
   // An open end does not ask for the totals of the table that the range starts with.

@@ -66,6 +66,7 @@ void WorkbookWriter::write_chosen_sheets() {
       if (!choices.empty()) write_sheet(*sheet, choices);
       continue;
     }
+    if (sheet != nullptr) add_blank_sheet(names_[number]);
     if (!choices.empty()) space_.choices->note_empty_sheet(choices.front().text, shown_);
     inputs_.push_back({.shown = fmt::format("{}/{}", shown_, as_member_name(names_[number])),
                        .unreadable = sheet != nullptr ? "the sheet is empty" : "--sheet does not select it"});
@@ -80,8 +81,12 @@ std::string WorkbookWriter::unused_member_name(const std::string& wanted, const 
   return ++uses == 1 ? base : unused_member_name(fmt::format("{}_{}", base, uses), table);
 }
 
+void WorkbookWriter::add_blank_sheet(const std::string& name) {
+  inputs_.push_back(UnpackedFile(space_, fmt::format("{}/{}", shown_, as_member_name(name))).finish(".tsv"));
+}
+
 void WorkbookWriter::write_sheet(Sheet& sheet, const std::vector<SheetChoice>& choices) {
-  if (!sheet.cells.has_values()) return;
+  if (!sheet.cells.has_values()) return add_blank_sheet(sheet.head.name);
   const std::vector<SheetRange> ranges = ranges_of_sheet(sheet.head, choices, sheet.cells, space_);
   for (const SheetRange& range : ranges) {
     const SheetChoice* const choice = range.choice;

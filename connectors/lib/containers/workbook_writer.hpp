@@ -37,7 +37,7 @@ class WorkbookWriter {
 
   // Call it for each worksheet, also a hidden one, in the workbook's order. `read` adds the sheet's cells.
   void add_sheet(const SheetHead& head, const std::function<void(SheetCells&)>& read);
-  // Appends the sheets that have values.
+  // Appends the sheets. A blank one is an input without bytes.
   void finish(std::vector<readers::SurveyInput>& inputs);
 
  private:
@@ -53,6 +53,8 @@ class WorkbookWriter {
   };
 
   void write_chosen_sheets();
+  // It may have had rows the day before.
+  void add_blank_sheet(const std::string& name);
   void write_sheet(Sheet& sheet, const std::vector<SheetChoice>& choices);
   [[nodiscard]] std::string unused_member_name(const std::string& wanted, const std::string& table);
 

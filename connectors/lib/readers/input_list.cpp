@@ -30,6 +30,7 @@ std::shared_ptr<const SheetFacts> read_sheet_facts(JsonValue sheet) {
   for (const JsonValue note : sheet["notes"]) facts->notes.emplace_back(note.text());
   facts->first_row = static_cast<std::uint32_t>(number(sheet["first_row"]));
   facts->has_header = sheet["has_header"].as_bool() != false;
+  facts->has_chosen_range = sheet["has_chosen_range"].as_bool() == true;
   facts->has_chosen_end = sheet["has_chosen_end"].as_bool() == true;
   facts->odd = {number(sheet["odd_row"]), std::string(sheet["odd_rows"].text()), std::string(sheet["first_column"].text()),
                 std::string(sheet["range_end"].text())};
@@ -55,6 +56,7 @@ std::string SheetFacts::to_json() const {
     json.key("name").raw(json_quoted(column.name)).end_object();
   }
   json.end_array().key("notes").raw(json_list(notes)).key("first_row").number(first_row).key("has_header").boolean(has_header);
+  json.key("has_chosen_range").boolean(has_chosen_range);
   json.key("has_chosen_end").boolean(has_chosen_end).key("odd_row").number(odd.first_row).key("odd_rows").raw(json_quoted(odd.rows));
   json.key("first_column").raw(json_quoted(odd.first_column)).key("range_end").raw(json_quoted(odd.range_end));
   json.key("cells_below").raw(json_quoted(cells_below)).key("name").raw(json_quoted(name)).key("is_chosen").boolean(is_chosen);
@@ -70,7 +72,9 @@ std::shared_ptr<const InputList> InputList::load(const std::string& path) {
   auto list = std::make_shared<InputList>();
   try {
     JsonDocument document;
-    for (const JsonValue entry : document.parse(json.view())["files"]) {
+    const JsonValue table = document.parse(json.view());
+    for (const JsonValue name : table["blank"]) list->blank_.emplace(name.text());
+    for (const JsonValue entry : table["files"]) {
       const std::string_view name = entry["is_unpacked"].as_bool() == true ? entry["name"].text() : "";
       list->entries_.emplace(entry["path"].text(), Entry{std::string(name), read_sheet_facts(entry["sheet"]),
                                                          entry["is_csv"].as_bool() == true, list->entries_.size() + 1});

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,7 @@ struct SheetFacts {
   std::vector<std::string> notes = {};
   std::uint32_t first_row = 0;  // of the range; 0 if the survey looks for the header
   bool has_header = true;
+  bool has_chosen_range = false;
   bool has_chosen_end = false;  // the user has named the last row
   OddRows odd = {};
   std::string cells_below = {};  // which the range leaves out, such as "the cell A9"
@@ -61,9 +63,12 @@ class InputList {
 
   // Null if the file is not to be read.
   [[nodiscard]] const Entry* find(std::string_view path) const;
+  // Whether the input has a blank sheet or a member without bytes of this name. It belongs to no table, but may have had rows.
+  [[nodiscard]] bool is_blank(std::string_view name) const { return blank_.contains(name); }
 
  private:
   std::map<std::string, Entry, std::less<>> entries_;
+  std::set<std::string, std::less<>> blank_;
 };
 
 // Percent-encodes `%` and the bytes that JSON cannot hold.

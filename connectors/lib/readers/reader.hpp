@@ -39,6 +39,9 @@ inline constexpr const char* kDetectTablesDescription =
     "With `csv.survey`, find a file's table as `sluice copy` does: in a `*.txt` file with a header, or in the list of a JSON document. "
     "`NA` among numbers is null, and a JSON field of mixed types is text.";
 
+inline constexpr const char* kSkipUploadsDescription =
+    "Skip unfinished uploads and Excel's lock files, such as `a.csv.part`, `a.csv.tmp` and `~$a.xlsx`, unless a pattern has that ending.";
+
 class InputList;
 class Plan;
 class PlannedValues;
@@ -52,6 +55,7 @@ struct Options {
   std::string array_field = {};                // the member of each top-level JSON object that holds the records, or "."
   std::string detected_list = {};              // without `array_field`: that member, in the first document only
   bool detects_tables = false;                 // the setting `detect_tables`
+  bool skips_uploads = false;                  // the setting `skip_uploads`
   bool allows_binary = false;                  // binary content is split at LF bytes like text
   std::shared_ptr<const Plan> plan = {};       // decides the format, the layout and the columns of each input
   bool has_line_setting = true;                // the user can change `lines.max_line_bytes`

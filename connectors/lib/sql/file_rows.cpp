@@ -2,6 +2,7 @@
 #include "connectors/lib/sql/file_rows.hpp"
 
 #include <map>
+#include <numeric>
 
 #include <fmt/format.h>
 
@@ -23,6 +24,17 @@ constexpr const char* kPostgresReferences = R"(
        AND (c.attrelid, c.attnum, p.attrelid, p.attnum) = (conrelid, child, confrelid, parent)
       AND (confdeltype IN ('c', 'n', 'd')
         OR (NOT (condeferred AND confdeltype = 'a') AND has_table_privilege(conrelid, 'SELECT') AND NOT row_security_active(conrelid))))";
+// PostgreSQL looks for the children of each deleted row, and scans their table for that unless it has an index. This returns the quoted
+// schema, table and columns of such keys to the table {0}, if the user may create the index.
+constexpr const char* kPostgresUnindexedKeys = R"(
+    SELECT DISTINCT relnamespace::regnamespace, conrelid::regclass,
+      (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey))
+    FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
+    WHERE confrelid = {0}::regclass AND conparentid = 0 AND conrelid <> confrelid AND NOT condeferred
+      AND pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = conrelid AND indisvalid AND indpred IS NULL AND indkey[0] = ANY(conkey)))";
+// Building an index costs about as much as this many scans.
+constexpr std::int64_t kUnindexedDeletionsMax = 50;
 constexpr const char* kMysqlReferences = R"(
     SELECT concat(table_schema, '.', constraint_name),
       concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`'),
@@ -45,7 +57,7 @@ class FileRowDeletion {
 
   std::vector<std::string> statements() {
     if (labels_.empty()) return {};
-    check_counts();
+    const std::int64_t count = check_counts();
     if (load_.is_direct) check_no_value_is_lost();
     const bool refers_to_itself = check_references();
     const std::string rows = fmt::format("FROM {} WHERE {}", table_, is_deleted(table_));
@@ -54,7 +66,9 @@ class FileRowDeletion {
     if (ledger_.system == System::kPostgres) {
       const std::string text = fmt::format("a policy, rule or trigger of table {} keeps the earlier rows of {}", ledger_.target, files_);
       const std::string check = fmt::format("BEGIN IF EXISTS (SELECT {}) THEN RAISE '%', {}; END IF; END", rows, ledger_.literal(text));
-      return {deletion, "DO " + ledger_.literal(check)};
+      std::vector<std::string> all{deletion, "DO " + ledger_.literal(check)};
+      if (count > kUnindexedDeletionsMax) add_passing_indexes(all);
+      return all;
     }
     // MySQL checks a key after each row, so it would not delete a parent before its child. It hides the keys of tables that the user
     // cannot see. The first deletion lets such a key refuse, and the second keeps it from cascading.
@@ -92,7 +106,16 @@ class FileRowDeletion {
     return fmt::format("{} AND NOT EXISTS (SELECT 1 FROM {} sluice_s WHERE {})", has_label(row), qualified(ledger_.staging), same_key);
   }
 
-  void check_counts() const {
+  void add_passing_indexes(std::vector<std::string>& statements) const {
+    for (const auto& row : ledger_.select(fmt::format(kPostgresUnindexedKeys, ledger_.literal(table_)))) {
+      const std::string index = fmt::format("sluice_file_rows_{}", statements.size());
+      statements.insert(statements.begin(), fmt::format("CREATE INDEX {} ON {} ({})", index, row.at(1), row.at(2)));
+      statements.push_back(fmt::format("DROP INDEX {}.{}", row.at(0), index));
+    }
+  }
+
+  // Returns the number of rows that have the labels.
+  [[nodiscard]] std::int64_t check_counts() const {
     std::map<std::string, std::int64_t, std::less<>> counts;
     for (const auto& row :
          ledger_.select(fmt::format("SELECT {}, count(*) FROM {} t WHERE {} GROUP BY 1", exact_label("t"), table_, has_label("t"))))
@@ -111,6 +134,8 @@ class FileRowDeletion {
                               deletion["file"].text(), loaded, found, ledger_.target, column_),
                   "Load all files again with --replace. Or delete this file's rows, and load it alone with --append.");
     }
+    return std::accumulate(counts.begin(), counts.end(), std::int64_t{0},
+                           [](std::int64_t sum, const auto& each) { return sum + each.second; });
   }
 
   // A direct upsert does not know its keys yet, so it deletes all rows of the file.

@@ -61,17 +61,6 @@ std::optional<std::uint64_t> staged_rows_in(JsonValue request) {
   return compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows");
 }
 
-// A server may cut a value in its message in the middle of a character.
-std::string refusal_as_utf8(std::string_view text) {
-  std::string valid;
-  while (!text.empty()) {
-    const std::size_t bytes = utf8_character_bytes(text);
-    valid += bytes == 0 ? "?" : text.substr(0, bytes);
-    text.remove_prefix(std::max<std::size_t>(bytes, 1));
-  }
-  return valid;
-}
-
 // The steps for the loads that the command has listed in a file, because their plans may exceed the size of an action's arguments.
 class ListedLoads {
  public:
@@ -116,7 +105,8 @@ class ListedLoads {
       own_.publish(group);
     } catch (const FatalError& error) {
       if (error.outcome().code != kLoadRefusedCode) throw;
-      json.key("refusal").begin_object().key("text").string(refusal_as_utf8(error.what())).key("hint").string(error.outcome().hint);
+      // A server may cut a value in its message in the middle of a character.
+      json.key("refusal").begin_object().key("text").string(as_valid_utf8(error.what())).key("hint").string(error.outcome().hint);
       for (std::size_t i = 0; i < loads_.size(); ++i) {
         if (loads_[i].get() == group.culprit()) json.key("position").number(i);
       }

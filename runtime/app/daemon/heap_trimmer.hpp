@@ -30,4 +30,8 @@ class HeapTrimmer {
 // between its live blocks, so each arena grows to the most that any of its threads has needed. Call it before the threads start.
 void limit_heap_arenas();
 
+// Keeps glibc from raising its thresholds for mmap and trimming. The buffers of Parquet's row groups would then fragment the heap by about
+// 20 MiB. It costs about a tenth of the speed, so a daemon, whose other connectors would pay too, relies on HeapTrimmer instead.
+void map_large_buffers();
+
 }  // namespace sluice::app

@@ -65,4 +65,14 @@ bool is_utf8(std::string_view bytes) {
   return true;
 }
 
+std::string as_valid_utf8(std::string_view text) {
+  std::string valid;
+  while (!text.empty()) {
+    const std::size_t size = utf8_character_bytes(text);
+    valid += size == 0 ? "\xEF\xBF\xBD" : text.substr(0, size);
+    text.remove_prefix(size == 0 ? 1 : size);
+  }
+  return valid;
+}
+
 }  // namespace sluice

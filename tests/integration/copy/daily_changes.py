@@ -260,6 +260,55 @@ class Changes(DailyHelpers):
         self.write("t/done/a.xlsx", workbook(first=[["id", "v"], [1, "b"]]))
         self.assertIn("has changed", self.stopped(label=()))
 
+    def test_a_range_is_not_taken_for_the_text_of_an_earlier_release(self):
+        self.write("t/a.xlsx", workbook(s=[["id", "v"], [1, "a"], [2, "b"]]))
+        self.labelled()
+        self.make_ledger_released()
+        self.labelled("--sheet", "!A1:B2")
+        self.assertEqual(self.values(), ["1|a"])
+
+    def test_an_archived_workbook_of_an_earlier_release_stops_the_load(self):
+        book = workbook(s=[["id", "v"], [1, "a"]])
+        self.write("t/a.xlsx", book)
+        self.new_files()
+        self.make_ledger_released()
+        self.sql(f"UPDATE {LEDGER} SET digest = '1', bytes = bytes + 9")
+        (self.root / "t/a.xlsx").unlink()
+        self.write("t/done.zip", archive({"a.xlsx": book}))
+        self.assertRegex(self.stopped(label=()), "it may be .*t/a.xlsx/s")
+
+    def test_other_ranges_replace_the_rows_of_a_sheet(self):
+        self.write("t/a.xlsx", workbook(s=[["id", "v"], [1, "a"], [2, "b"], ["id", "v"], [3, "c"]]))
+        self.labelled("--one-table", "--sheet", "s!A1:B3", "--sheet", "s!A4:B5")
+        fewer = ("--one-table", "--sheet", "s!A1:B2", "--sheet", "s!A4:B5")
+        self.assertIn("has changed", self.stopped(*fewer, label=()))
+        self.labelled(*fewer)
+        self.assertEqual((self.values(), self.labelled(*fewer)[0]), (["1|a", "3|c"], 0))
+
+    def test_a_blank_or_deleted_sheet_loses_its_rows(self):
+        first, second = [["id", "v"], [1, "a"]], [["id", "v"], [2, "b"]]
+        self.write("t/b.xlsx", workbook(one=[["id", "v"], [3, "c"]], unused=[]))
+        for name, before, after, kept in [
+                ("a.xlsx", workbook(one=first, two=second), workbook(one=first, two=[]), ["1|a"]),
+                ("a.xlsx", workbook(one=first, two=second), workbook(one=first), ["1|a"]),
+                ("a.xlsx", workbook(one=first, two=second), workbook(one=[], two=[]), []),
+                ("c.zip", archive({"1.csv": "id,v\n1,a\n", "2.csv": "id,v\n2,b\n"}), archive({"1.csv": "id,v\n1,a\n", "2.csv": ""}), ["1|a"])]:
+            self.deliver(f"t/{name}", before)
+            self.labelled("--one-table")
+            self.assertEqual(self.values(), ["1|a", "2|b", "3|c"])
+            self.deliver(f"t/{name}", after)
+            self.assertIn("has changed", self.stopped("--one-table", label=()))
+            self.labelled("--one-table")
+            self.assertEqual((self.values(), self.labelled("--one-table")[0]), ([*kept, "3|c"], 0))
+
+    def test_a_blank_sheet_empties_its_own_table(self):
+        first, second = [["id", "v"], [1, "a"]], [["topic", "remark", "author"], ["x", "y", "z"]]
+        for options in (), ("--sheet", "t", "--sheet", "notes"):
+            for rows, count in (second, "1"), ([], "0"):
+                self.deliver("book.xlsx", workbook(t=first, notes=rows))
+                self.copy("book.xlsx", self.url, "--new-files", *LABEL, *options)
+                self.assertEqual((self.values(), self.sql("SELECT count(*) FROM notes")), (["1|a"], count))
+
     def test_unfinished_uploads_are_skipped_and_named(self):
         uploads = {f"b.csv.{suffix}": "id,v\n2,12" for suffix in ("part", "PARTIAL", "filepart", "crdownload", "tmp")}
         uploads |= {"c.xlsx.part": workbook(s=[["id", "v"], [3, "c"]])[:200], "d.csv~tmp123": "id,v\n4,1", "~$a.csv": "id,v\nowner,x\n"}
@@ -304,6 +353,22 @@ class Changes(DailyHelpers):
             self.assertEqual(self.values(), ["0|first", "1|newer", "2|newer", "3|late"])
         self.write("t/day-11.csv", "id,v\n1,newest\n")
         self.assertEqual((self.new_files(*UPSERT), self.values()[1]), ((1, 3), "1|newest"))
+
+    def test_names_sort_by_their_dates(self):
+        for number, names in enumerate([
+                ("30-12-2025", "31-12-2025", "01-01-2026"), ("12-30-2025", "12-31-2025", "01-01-2026"), ("30032026", "31032026", "01042026"),
+                ("11.03.2026", "12.03.2026", "01.04.2026"), ("30-03-26", "31-03-26", "01-04-26"), ("26-03-30", "26-03-31", "26-04-01"),
+                ("Feb 2026", "March 2026", "April 2026"), ("30 Dec 2025", "31 Dec 2025", "1 Jan 2026"), ("feb", "mar", "apr"),
+                ("11_2025", "12_2025", "01_2026"), ("2026_03_30_1930", "2026_03_31_1930", "2026_04_01_1929"),
+                ("10051999", "10052000", "10052100")]):
+            with self.subTest(names):
+                first, late, last = (f"in{number}/sales-{name}.csv" for name in names)
+                for name, rows in (first, "1,first\n2,first\n"), (last, "1,last\n"), (late, "1,late\n2,late\n"):
+                    self.write(name, "id,v\n" + rows)
+                    self.copy(f"in{number}", self.url, "--table", f"t{number}", "--new-files", *UPSERT)
+                self.copy(f"in{number}", self.url, "--table", f"fresh{number}", *UPSERT)
+                for table in f"t{number}", f"fresh{number}":
+                    self.assertEqual(self.sql(f"SELECT v FROM {table} ORDER BY id").split(), ["last", "late"])
 
     def test_an_older_file_stops_if_a_newer_one_is_gone(self):
         self.write("t/2.csv", "id,v\n1,newer\n")

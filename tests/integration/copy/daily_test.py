@@ -47,6 +47,17 @@ class Postgres(ServerDaily, PostgresCase):
         self.load("id,v\n1,a\n")
         self.assertEqual(self.tables(), ["t"])
 
+    def test_a_streaming_follow_waits_for_an_upload(self):
+        self.sql("CREATE TABLE t (id int, v text)")
+        self.write("t/a.csv.part", "id,v\n1,12\n")
+        self.write("t/b.csv", "id,v\n2,b\n")
+        self.follow("--source-option", "start_from=earliest")
+        self.arrives("2|b")
+        self.write("t/a.csv.part", "id,v\n1,1234\n")
+        (self.root / "t/a.csv.part").rename(self.root / "t/a.csv")
+        self.arrives("1|1234\n2|b")
+        self.stop()
+
     def test_a_follow_without_the_ledger_streams(self):
         self.sql("CREATE TABLE t (id int, v text)")
         self.write("t/a.csv", "id,v\n1,a\n")
@@ -97,6 +108,21 @@ class PostgresChanges(ServerChanges, PostgresCase):
                     CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW EXECUTE FUNCTION keep()""")
         self.write("t/a.csv", "id,v\n1,b\n")
         self.assertIn("keeps the earlier rows of a.csv", self.stopped())
+
+    def test_a_correction_does_not_scan_a_child_table_for_each_row(self):
+        def scans():
+            self.until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()") == "1", "the statistics")
+            return int(self.sql("SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'child'"))
+
+        self.write("t/0.csv", "id,v\n0,a\n")
+        self.write("t/a.csv", "id,v\n" + "".join(f"{number},a\n" for number in range(1, 1001)))
+        self.labelled("--key", "id")
+        self.sql("CREATE TABLE child (parent bigint REFERENCES t); INSERT INTO child SELECT 0 FROM generate_series(1, 20000)")
+        self.write("t/a.csv", "id,v\n1,b\n")
+        self.labelled()
+        self.assertEqual(self.values(), ["0|a", "1|b"])
+        self.assertLess(scans(), 10)
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_indexes WHERE tablename = 'child'"), "0")
 
     def test_a_deferred_key_lets_the_rows_come_back(self):
         self.write("t/a.csv", "id,v\n1,a\n")

@@ -294,6 +294,15 @@ class Rules(SheetHelpers, SqliteCase):
         rows = [["kind", "a", "b", "c"], ["group", 18, 40, 102], *parts_of_group, ["other", 7, 4, 11]]
         self.assertIn("Row 2 looks like a total", self.book(workbook(s=rows))["plan"]["notes"][0])
 
+    def test_the_subtotals_of_a_table_below_another_are_named(self):
+        def group(name, sizes):
+            parts = [[f"{name} {size}", *(size * month + month % 3 for month in range(1, 13))] for size in sizes]
+            return [[name, *(sum(part[month] for part in parts) for month in range(1, 13))], *parts]
+
+        rows = [["measure", "cases"], ["region", "all"], ["period", "monthly"], [], [None, 2026], ["kind", *range(1, 13)],
+                *group("theft", (3, 8, 5)), *group("fraud", (2, 9, 4, 7))]
+        self.assertIn("Rows 7 and 11 look like totals", " ".join(self.book(workbook(s=rows), "--sheet", "!A1:M")["plan"]["notes"]))
+
     def test_a_total_of_percentages_above_its_parts_is_named(self):
         rows = [["area", "rate"], ["Total of all areas", 4.5], ["north", 4.2], ["south", 5.8], ["east", 2.1]]
         self.assertIn("Row 2 looks like a total", self.book(workbook(s=rows))["plan"]["notes"][0])

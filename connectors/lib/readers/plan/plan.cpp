@@ -88,14 +88,8 @@ FileLayout read_file_layout(JsonValue layout) {
 }
 
 std::string json_quoted(std::string_view text) {
-  std::string valid;
-  while (!text.empty()) {
-    const std::size_t size = utf8_character_bytes(text);
-    valid += size == 0 ? "\uFFFD" : text.substr(0, size);
-    text.remove_prefix(std::max<std::size_t>(size, 1));
-  }
   std::string json;
-  append_json_string(valid, json);
+  append_json_string(as_valid_utf8(text), json);
   return json;
 }
 

@@ -52,18 +52,6 @@ int small_number(std::string_view digits, std::size_t size_min, std::size_t size
   return number;
 }
 
-int month_of_name(std::string_view word) {
-  constexpr std::array<std::string_view, 12> kMonths{"january", "february", "march",     "april",   "may",      "june",
-                                                     "july",    "august",   "september", "october", "november", "december"};
-  for (int month = 1; const std::string_view name : kMonths) {
-    const bool has_size = word.size() == 3 || word.size() == name.size() || (month == 9 && word.size() == 4);
-    if (has_size && std::ranges::equal(word, name.substr(0, word.size()), {}, [](char c) { return static_cast<char>(c | ' '); }))
-      return month;
-    ++month;
-  }
-  return -1;
-}
-
 // The year, month and day.
 std::array<int, 3> date_in_order(const SpeltTime& time, unsigned order) {
   const auto [a, b, c] = time.parts;
@@ -129,6 +117,18 @@ bool read_spelt_clock(SpellingCursor& in, SpeltTime& time) {
 }
 
 }  // namespace
+
+int month_of_name(std::string_view word) {
+  constexpr std::array<std::string_view, 12> kMonths{"january", "february", "march",     "april",   "may",      "june",
+                                                     "july",    "august",   "september", "october", "november", "december"};
+  for (int month = 1; const std::string_view name : kMonths) {
+    const bool has_size = word.size() == 3 || word.size() == name.size() || (month == 9 && word.size() == 4);
+    if (has_size && std::ranges::equal(word, name.substr(0, word.size()), {}, [](char c) { return static_cast<char>(c | ' '); }))
+      return month;
+    ++month;
+  }
+  return -1;
+}
 
 std::optional<SpeltNumber> read_spelt_number(std::string_view text, char separator) {
   SpellingCursor in{text};

@@ -55,6 +55,8 @@ struct SpeltTime {
 };
 
 [[nodiscard]] std::optional<SpeltTime> read_spelt_time(std::string_view text);
+// From 1, for an English name or its abbreviation. Otherwise -1.
+[[nodiscard]] int month_of_name(std::string_view word);
 
 [[nodiscard]] inline bool is_ascii_digit(char c) {
   return c >= '0' && c <= '9';

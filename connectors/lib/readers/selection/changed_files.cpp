@@ -21,6 +21,13 @@ std::string_view workbook_part(std::string_view key) {
   return key.substr(0, key.rfind('/') + 1);
 }
 
+// The path of a sheet ends with its range if the command names several. No sheet's name has a colon.
+std::string_view without_range(std::string_view path) {
+  const std::size_t mark = path.rfind('!');
+  return mark != std::string_view::npos && path.find(':', std::max(mark, path.rfind('/'))) != std::string_view::npos ? path.substr(0, mark)
+                                                                                                                     : path;
+}
+
 // Whether the sheet's workbook is as it was when the sheet of `entry` was unpacked, which is that entry's time.
 bool is_workbook_untouched(const SurveyInput& sheet, const KnownFile& entry, bool has_moved = false) {
   if (workbook_part(sheet.identity) != workbook_part(entry.identity)) return false;
@@ -45,10 +52,12 @@ void FileSelection::add_emptied_files() {
   std::set<std::string> paths;
   for (const File& file : files_) paths.insert(file.path);
   for (const KnownFile& entry : known_.all()) {
-    const bool is_plain_file = !entry.identity.empty() && workbook_part(entry.identity).empty() && origin_.empty();
-    if (!is_plain_file || entry.rows == 0 || entry.source != source_ || paths.contains(entry.path)) continue;
+    if (entry.identity.empty() || !origin_.empty() || entry.rows == 0 || entry.source != source_ || paths.contains(entry.path)) continue;
     struct stat facts{};
-    if (::stat(entry.path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode) || facts.st_size != 0) continue;
+    const bool is_emptied = workbook_part(entry.identity).empty()
+                                ? ::stat(entry.path.c_str(), &facts) == 0 && S_ISREG(facts.st_mode) && facts.st_size == 0
+                                : rules_.options.list && rules_.options.list->is_blank(without_range(entry.path));
+    if (!is_emptied) continue;
     paths.insert(entry.path);
     files_.push_back({.input = {.name = entry.path, .shown = entry.path},
                       .path = entry.path,
@@ -73,7 +82,10 @@ std::vector<KnownFile*> FileSelection::lost_sheets(const File& file) const {
   const std::vector<std::string>& unchosen = file.input.sheet->unchosen;
   std::vector<KnownFile*> entries = known_.of_workbook(file.input, file.path);
   std::erase_if(entries, [&](const KnownFile* entry) {
-    return entry->is_claimed || by_path_.contains(entry->path) || std::ranges::count(unchosen, without_directory(entry->path)) > 0 ||
+    const auto successor = by_path_.find(entry->path);
+    if (entry->is_claimed || (successor != by_path_.end() && !successor->second->is_emptied)) return true;
+    if (without_range(entry->path) == without_range(file.path)) return false;
+    return std::ranges::count(unchosen, without_directory(std::string(without_range(entry->path)))) > 0 ||
            is_workbook_untouched(file.input, *entry);
   });
   return entries;
@@ -82,7 +94,8 @@ std::vector<KnownFile*> FileSelection::lost_sheets(const File& file) const {
 void FileSelection::match_sheet(File& file) {
   const std::vector<KnownFile*> same = known_.with_identity(file.input);
   KnownFile* const own = same.empty() ? nullptr : same.front();
-  if (own == nullptr || own->is_claimed || !own->first_name.empty() || !is_workbook_untouched(file.input, *own, own->path != file.path)) {
+  const bool is_released = own != nullptr && !own->is_claimed && own->first_name.empty();
+  if (!is_released || file.input.sheet->has_chosen_range || !is_workbook_untouched(file.input, *own, own->path != file.path)) {
     file.match = KnownFiles::claim(file.input, lost_sheets(file), /*trusts_start=*/false);
     return;
   }
@@ -108,6 +121,19 @@ void FileSelection::check_not_rotated(const File& file) {
   }
 }
 
+void FileSelection::check_not_archived(const File& file) {
+  if (!file.input.sheet || !file.earlier.empty()) return;
+  // A sheet's identity ends with its path in the outermost file.
+  if (std::ranges::count(file.input.identity, '/') < 2) return;
+  for (const KnownFile* const entry : known_.above(file.path)) {
+    if (entry->is_claimed || entry->rows == 0 || entry->labels.count != RowLabels::Count::kAssumed) continue;
+    throw Problem(0,
+                  fmt::format("it may be {}, which was loaded at {}. If so, move the archive out of the source. If not, load the archive "
+                              "alone with --append",
+                              entry->path, entry->loaded_at));
+  }
+}
+
 // The evidence gets weaker with each pass, so all files take the stronger one first.
 void FileSelection::find_changed_files() {
   const auto claim = [&](bool adds, const auto& candidates) {
@@ -121,6 +147,21 @@ void FileSelection::find_changed_files() {
   claim(/*adds=*/false, [&](const File& file) { return std::vector{known_.at(file.path)}; });
   claim(/*adds=*/false, [&](const File& file) { return known_.with_identity(file.input); });
   claim(/*adds=*/true, [&](const File& file) { return lost_sheets(file); });
+  // A workbook that has lost a sheet has changed, although its other sheets are as they were.
+  for (File& file : files_) {
+    if (file.match.file == nullptr || file.is_left_out) continue;
+    std::vector<KnownFile*> lost = lost_sheets(file);
+    std::erase_if(lost, [&](const KnownFile* entry) {
+      return entry->rows == 0 || entry->source != source_ || without_range(entry->path) == without_range(file.path);
+    });
+    if (lost.empty()) continue;
+    for (KnownFile* const entry : lost) entry->is_claimed = true;
+    lost.insert(lost.begin(), std::exchange(file.match, {}).file);
+    file.earlier = std::move(lost);
+  }
+  for (File& file : files_) {
+    if (file.is_unknown()) attempt(file, [&] { check_not_archived(file); });
+  }
 }
 
 bool FileSelection::has_labels(const KnownFile& entry) const {

@@ -14,6 +14,7 @@
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/readers/selection/known_files.hpp"
+#include "connectors/lib/readers/selection/name_dates.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
 
 namespace sluice::readers {
@@ -55,8 +56,9 @@ class FileSelection {
     bool is_reloaded = false;              // all its rows are loaded, although it has a match
     bool is_left_out = false;
     bool is_held = false;
-    std::size_t rank = 0;   // in the load
-    std::string copy = {};  // of its new rows
+    std::size_t rank = 0;                // in the load
+    std::string copy = {};               // of its new rows
+    std::string sortable_position = {};  // in an upsert
     bool has_rest = false;
     std::optional<ContentDigest> digest = {};  // while it is surveyed, or of a copy
     bool is_hashed = false;
@@ -105,6 +107,8 @@ class FileSelection {
   void match_sheet(File& file);
   // Keeps a rotation that the load does not read from passing for a correction.
   void check_not_rotated(const File& file);
+  // An earlier release has made another text of a sheet, so the content does not tell whether an archive has its workbook.
+  void check_not_archived(const File& file);
   void find_changed_files();
   [[nodiscard]] bool has_labels(const KnownFile& entry) const;
   // Makes the load delete the file's rows. If it cannot, returns the end of a sentence that says why.
@@ -135,6 +139,7 @@ class FileSelection {
   std::vector<SurveyInput> rotations_;  // that no pattern matches, unless the load follows
   std::vector<File*> order_;            // of the load
   bool ignores_directories_ = false;
+  NameDates name_dates_;
   std::map<std::string_view, const File*> by_path_;
   std::vector<File*> selected_;
   std::vector<const File*> oldest_;       // the selected files whose numbers are lower than those of all before them

@@ -27,16 +27,19 @@ bool has_temporary_name(const std::string& path) {
          std::ranges::any_of(kUploadSuffixes, [&](std::string_view suffix) { return name.ends_with(suffix); });
 }
 
-std::optional<SurveyInput> skipped_upload(const std::string& path, const std::vector<std::string>& patterns) {
-  if (!has_temporary_name(path)) return std::nullopt;
+bool is_unwanted_upload(const std::string& path, const std::vector<std::string>& patterns) {
+  if (!has_temporary_name(path)) return false;
   const std::string name = without_directory(path);
   const auto asks_for_it = [&](const std::string& pattern) {
     return has_temporary_name(pattern) && ::fnmatch(without_directory(pattern).c_str(), name.c_str(), 0) == 0;
   };
-  if (std::ranges::any_of(patterns, asks_for_it)) return std::nullopt;
+  return std::ranges::none_of(patterns, asks_for_it);
+}
+
+SurveyInput as_skipped_upload(const std::string& path) {
   SurveyInput input;
   input.shown = path;
-  input.unreadable = name.starts_with(kOfficeLockPrefix) ? "it is Excel's lock file" : "it is an unfinished upload";
+  input.unreadable = without_directory(path).starts_with(kOfficeLockPrefix) ? "it is Excel's lock file" : "it is an unfinished upload";
   return input;
 }
 

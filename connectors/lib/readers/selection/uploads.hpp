@@ -2,7 +2,6 @@
 // Recognises the temporary files of uploads, downloads and editors by their names.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,9 +11,11 @@ namespace sluice::readers {
 
 // Whether the name is one that a file has only until it is complete, or is that of a lock file of Office.
 [[nodiscard]] bool has_temporary_name(const std::string& path);
-// Returns an unreadable input in place of a file with such a name, unless one of the source's `patterns` spells out that kind of name.
-[[nodiscard]] std::optional<SurveyInput> skipped_upload(const std::string& path, const std::vector<std::string>& patterns);
-// Whether skipped_upload() has returned the input.
+// Whether the file has such a name, and none of the source's `patterns` spells out that kind of name.
+[[nodiscard]] bool is_unwanted_upload(const std::string& path, const std::vector<std::string>& patterns);
+// Returns an unreadable input in place of that file.
+[[nodiscard]] SurveyInput as_skipped_upload(const std::string& path);
+// Whether as_skipped_upload() has returned the input.
 [[nodiscard]] bool is_skipped_upload(const SurveyInput& input);
 
 }  // namespace sluice::readers

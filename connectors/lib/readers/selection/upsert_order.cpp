@@ -68,7 +68,7 @@ bool FileSelection::precedes(std::string_view one, std::string_view other) const
 
 void FileSelection::order_upsert() {
   std::vector<std::string> positions;
-  positions.reserve(files_.size());
+  positions.reserve(files_.size() + known_.all().size());
   // Files arrive at the top, so the subdirectories hold archived ones, which were there before their first load.
   ignores_directories_ = skips_known();
   for (const File& file : files_) {
@@ -76,14 +76,20 @@ void FileSelection::order_upsert() {
     const bool has_arrived = file.is_unknown() || file.match.grown;
     if (has_arrived && without_plain_directories(position) != position) ignores_directories_ = false;
   }
-  const auto position_of = [&](const File* file) -> std::string_view { return positions[static_cast<std::size_t>(file - files_.data())]; };
+  for (const KnownFile& entry : known_.all()) {
+    if (!entry.is_claimed && entry.source == source_) positions.push_back(entry.first_name);
+  }
+  name_dates_ = NameDates(positions);
+  for (std::size_t i = 0; i < files_.size(); ++i) files_[i].sortable_position = name_dates_.sortable(positions[i]);
   std::ranges::sort(order_, [&](const File* one, const File* other) {
-    return one < other ? !precedes(position_of(other), position_of(one)) : precedes(position_of(one), position_of(other));
+    return one < other ? !precedes(other->sortable_position, one->sortable_position)
+                       : precedes(one->sortable_position, other->sortable_position);
   });
 }
 
 void FileSelection::note_if_oldest(const File& file) {
-  if (oldest_.empty() || name_precedes(numbered_part(file.position()), numbered_part(oldest_.back()->position()))) oldest_.push_back(&file);
+  if (oldest_.empty() || name_precedes(numbered_part(file.sortable_position), numbered_part(oldest_.back()->sortable_position)))
+    oldest_.push_back(&file);
 }
 
 // A key that a correction has removed gets the row of an older file, so that correction needs all files.
@@ -91,9 +97,9 @@ void FileSelection::reload_for_upsert(File& file, const File* replacing) {
   if (file.match.file == nullptr || file.match.file->rows == 0 || file.is_reloaded) return;
   if (replacing != nullptr) return reload(file, fmt::format("the correction of {} may have removed some of its keys", replacing->name));
   if (selected_.empty()) return;
-  const std::string position = file.position();
+  const std::string& position = file.sortable_position;
   const auto is_older = [&](const File* other) {
-    const std::string theirs = other->position();
+    const std::string& theirs = other->sortable_position;
     return precedes(theirs, position) && !name_precedes(numbered_part(position), numbered_part(theirs));
   };
   const auto older = std::ranges::find_if(oldest_, is_older);
@@ -104,13 +110,15 @@ void FileSelection::reload_for_upsert(File& file, const File* replacing) {
 
 void FileSelection::check_newer_files_remain(const File* replacing) {
   for (const File* const file : oldest_) {
-    const std::string position = file->position();
+    const std::string& position = file->sortable_position;
     const std::string_view numbers = numbered_part(position);
     for (const KnownFile& entry : known_.all()) {
       const bool is_of_source = entry.source == source_ || directory_of_entry(entry.path) == directory_of_entry(file->path);
-      if (entry.is_claimed || entry.rows == 0 || !is_of_source || !precedes(position, entry.first_name)) continue;
+      if (entry.is_claimed || entry.rows == 0 || !is_of_source) continue;
+      const std::string theirs = name_dates_.sortable(entry.first_name);
+      if (!precedes(position, theirs)) continue;
       // Neither another series' file of the same day nor a purged generation of a log is newer.
-      if (!numbers.empty() && !name_precedes(numbers, numbered_part(entry.first_name))) continue;
+      if (!numbers.empty() && !name_precedes(numbers, numbered_part(theirs))) continue;
       if (const std::string_view log = unrotated_name(entry.path); log != entry.path && by_path_.contains(log)) continue;
       const std::string text = fmt::format(
           "loading it could overwrite rows of {0}, whose name comes after {1} and which the source no longer has. Put {0} back. Or, to "

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "connectors/lib/readers/detection.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -51,6 +52,10 @@ void Conditions::add_read_error(const TrackedFile& file) {
 void Conditions::add_problems(const Listing& listing) {
   for (const auto& [path, reason] : listing.problems) add_unreadable(path, reason);
   for (const auto& [path, table] : listing.tables) add({"file.unreadable", path, Severity::kError, table.problem(), table.cure()});
+  for (const std::string& path : listing.uploads) {
+    add({"file.upload", path, Severity::kInfo, fmt::format("{} is skipped: {}", path, readers::as_skipped_upload(path).unreadable),
+         "It is read under its final name. To read it now, set `skip_uploads = false`."});
+  }
 }
 
 void Conditions::add_unmatched(const Listing& listing, bool follows_files) {

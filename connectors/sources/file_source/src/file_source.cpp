@@ -63,6 +63,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
                               .csv = config.csv,
                               .array_field = config.array_field,
                               .detects_tables = config.detect_tables,
+                              .skips_uploads = config.skip_uploads,
                               .list = config.list};
   scan.check();
   const std::optional<Duration> wait = parse_duration(config.partial_line_wait);
@@ -150,6 +151,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("detect_format", &FileSourceConfig::detect_format, true,
              "With lines as the format, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("detect_tables", &FileSourceConfig::detect_tables, false, readers::kDetectTablesDescription);
+  b.optional("skip_uploads", &FileSourceConfig::skip_uploads, false, readers::kSkipUploadsDescription);
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");

@@ -48,6 +48,7 @@ struct FileSourceConfig {
   readers::CsvOptions csv;
   std::string array_field;
   bool detect_tables = false;
+  bool skip_uploads = false;
   std::string plan_file;
   std::string list_file;
   std::shared_ptr<const readers::InputList> list;

@@ -10,6 +10,7 @@
 #include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -47,7 +48,7 @@ bool Listing::proves_absence_of(const std::string& path) const {
 }
 
 PathPatterns::PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude, readers::Options reading)
-    : reading_(std::move(reading)) {
+    : patterns_(paths), reading_(std::move(reading)) {
   for (const std::string& pattern : paths) paths_.emplace_back(pattern, Glob::parse(pattern));
   for (const std::string& pattern : exclude) {
     if (pattern.find('/') == std::string::npos) {
@@ -91,6 +92,10 @@ void PathPatterns::add_file(const Glob& glob, const std::string& path, const Fil
   if (parquet::is_hidden(path, is_parquet, glob.components())) return;
   found.file = true;
   listing.devices.insert(status.id.device);
+  if (reading_.skips_uploads && !reading_.list && readers::is_unwanted_upload(path, patterns_)) {
+    listing.uploads.insert(path);
+    return;
+  }
   const auto names_in = [&](const std::string& directory) {
     const auto [known, added] = found.table_logs.try_emplace(directory);
     if (added && !is_excluded(directory)) {

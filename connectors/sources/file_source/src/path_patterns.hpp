@@ -34,6 +34,7 @@ struct Listing {
   std::map<std::string, std::string> problems;     // path → why it could not be looked at
   std::vector<Unmatched> unmatched;
   std::map<std::string, parquet::LoggedTable> tables;  // by directory; their files are left out
+  std::set<std::string> uploads;                       // the paths that are left out because their names are temporary
 };
 
 // The `paths` and `exclude` of the configuration. Stateless.
@@ -56,6 +57,7 @@ class PathPatterns {
   void visit(const Glob& glob, const Glob::States& states, const std::string& path, Listing& listing, Found& found) const;
 
   std::vector<std::pair<std::string, std::vector<Glob>>> paths_;
+  std::vector<std::string> patterns_;
   std::vector<std::string> excluded_names_;
   std::vector<Glob> excluded_paths_;
   readers::Options reading_;

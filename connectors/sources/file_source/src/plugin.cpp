@@ -39,6 +39,7 @@ constexpr sluice::Code kFileSourceCodes[] = {
      "A rotated file was compressed before it was read. Set `compression` to read it."},
     {"file.unreadable", sluice::CodeKind::kRetry,
      "A file or directory is not accessible, or a file is binary or corrupt. The text names the cause."},
+    {"file.upload", sluice::CodeKind::kRetry, "A matching file has the temporary name of an upload. It is read once it is renamed."},
 };
 
 SLUICE_PLUGIN("file_source", SLUICE_SDK_VERSION, sluice::file_source::FileSource);

@@ -24,7 +24,8 @@ void add_unmatched_files(const PathPatterns& patterns, const Listing& listing, s
     for (const DirectoryEntry& entry : try_list_directory(directory)) {
       const std::string path = (directory == "/" ? "" : directory) + '/' + entry.name;
       const std::optional<FileStatus> status = try_status_of_path(path);
-      if (!status || !status->regular || listing.files.contains(status->id) || patterns.is_excluded(path)) continue;
+      if (!status || !status->regular || listing.files.contains(status->id) || listing.uploads.contains(path) || patterns.is_excluded(path))
+        continue;
       if (seen.insert(status->id).second) inputs.push_back({.shown = path, .size = status->size, .path = path, .is_matched = false});
     }
   }
@@ -72,20 +73,21 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
   std::vector<std::string> sheets;
   for (const JsonValue sheet : given["sheets"]) sheets.emplace_back(sheet.text());
   containers::SheetChoices choices(sheets);
-  const PathPatterns patterns(options.paths, options.exclude, options.tail.scan);
+  const readers::InputList* const list = options.tail.scan.list.get();
+  // A load skips uploads in every edition.
+  readers::Options reading = options.tail.scan;
+  reading.skips_uploads = true;
+  const PathPatterns patterns(options.paths, options.exclude, std::move(reading));
   const Listing listing = patterns.list();
   Conditions conditions;
   conditions.add_problems(listing);
   for (const Condition& condition : conditions.list()) {
     if (condition.severity == Severity::kError) throw FatalError(condition.code, condition.text, {.hint = condition.hint});
   }
-  const readers::InputList* const list = options.tail.scan.list.get();
   std::vector<readers::SurveyInput> inputs;
+  inputs.reserve(listing.uploads.size() + listing.files.size());
+  for (const std::string& path : listing.uploads) inputs.push_back(readers::as_skipped_upload(path));
   for (const auto& [id, file] : listing.files) {
-    if (auto upload = list == nullptr ? readers::skipped_upload(file.path, options.paths) : std::nullopt) {
-      inputs.push_back(*std::move(upload));
-      continue;
-    }
     try {
       if (!directory.empty() && containers::unpack(file.path, directory, inputs, stop, &choices)) continue;
     } catch (const containers::ContainerError& error) {

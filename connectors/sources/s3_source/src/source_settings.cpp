@@ -10,6 +10,7 @@
 #include "connectors/lib/parquet/data_set.hpp"
 #include "connectors/lib/readers/input_list.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
+#include "connectors/lib/readers/selection/uploads.hpp"
 
 namespace sluice::s3 {
 
@@ -39,6 +40,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("detect_format", &SourceSettings::detect_format, true,
              "With `text` or `json`, recognise Parquet, Avro containers, indented JSON and container logs, and read them as such.");
   b.optional("detect_tables", &SourceSettings::detect_tables, false, readers::kDetectTablesDescription);
+  b.optional("skip_uploads", &SourceSettings::skip_uploads, false, readers::kSkipUploadsDescription);
   b.optional("array_field", &SourceSettings::array_field, "", {.min = 0, .max = 1024},
              "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
@@ -87,7 +89,11 @@ Format SourceSettings::line_format() const {
   return format == ObjectFormat::kJson ? Format::kJson : Format::kText;
 }
 
-bool SourceSettings::selects(const ObjectInfo& object) const {
+bool SourceSettings::is_upload(const ObjectInfo& object) const {
+  return !list && readers::is_unwanted_upload(object.key, include);
+}
+
+bool SourceSettings::matches(const ObjectInfo& object) const {
   if (object.size == 0 || (object.modified_us != 0 && object.modified_us < start_time_us)) return false;
   if (excludes(object.key) || (list && list->find(object.key) == nullptr)) return false;
   // The prefix spells out every name that begins inside it.

@@ -53,6 +53,7 @@ struct SourceSettings : ClientSettings, GapSettings {
   readers::CsvOptions csv{};
   std::string array_field{};
   bool detect_tables = false;
+  bool skip_uploads = false;
   std::string encoding{};
   std::string plan_file{};
   std::string list_file{};
@@ -63,7 +64,10 @@ struct SourceSettings : ClientSettings, GapSettings {
   [[nodiscard]] readers::Options reader_options() const;
   // The label of records that the reader has not converted to JSON.
   [[nodiscard]] Format line_format() const;
-  [[nodiscard]] bool selects(const ObjectInfo& object) const;
+  [[nodiscard]] bool selects(const ObjectInfo& object) const { return matches(object) && !(skip_uploads && is_upload(object)); }
+  // As selects(), but with the unfinished uploads.
+  [[nodiscard]] bool matches(const ObjectInfo& object) const;
+  [[nodiscard]] bool is_upload(const ObjectInfo& object) const;
   [[nodiscard]] bool excludes(const std::string& key) const;
 };
 

@@ -25,10 +25,9 @@ std::string S3Source::act_detached(const Config& settings, Context& context, con
     ListPage page;
     with_retries([&] { page = client.list({.prefix = settings.prefix, .token = token, .max_keys = settings.page_size}); });
     for (const ObjectInfo& object : page.objects) {
-      if (!settings.selects(object)) continue;
-      if (auto upload = settings.list ? std::nullopt
-                                      : readers::skipped_upload(fmt::format("s3://{}/{}", settings.bucket, object.key), settings.include)) {
-        inputs.push_back(*std::move(upload));
+      if (!settings.matches(object)) continue;
+      if (settings.is_upload(object)) {
+        inputs.push_back(readers::as_skipped_upload(fmt::format("s3://{}/{}", settings.bucket, object.key)));
         continue;
       }
       partition_types.observe(object.key);

@@ -3,8 +3,6 @@
 
 #include <cstdio>
 
-#include <malloc.h>
-
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
@@ -19,6 +17,7 @@
 #include "runtime/app/commands/copy/staged_table.hpp"
 #include "runtime/app/commands/copy/table_loads.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -139,11 +138,7 @@ void CopyRun::fill(bool shows_log) {
   CopyWatch watch(state_.console, job, endpoints_.sink(), [this](CopyOutcome outcome) { return publish(std::move(outcome)); });
   watch.expect_rows(number_or_zero(state_.attempt.plan, "rows"));
   publication_->accompany(watch);
-  if (job.output.format == "parquet") {
-    // glibc would raise both limits, and the buffers of row groups would then fragment the heap by about 20 MiB.
-    ::mallopt(M_MMAP_THRESHOLD, 1 << 20);
-    ::mallopt(M_TRIM_THRESHOLD, 4 << 20);
-  }
+  if (job.output.format == "parquet") map_large_buffers();
   watch.run(endpoints_, shows_log);
 }
 

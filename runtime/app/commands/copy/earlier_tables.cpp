@@ -120,6 +120,11 @@ class EarlierNames {
     return !is_whole_;
   }
 
+  Result<void> keep_names(std::vector<InputTable> empty) {
+    SLUICE_CHECK(ask({}));
+    return add_emptied_tables(std::move(empty));
+  }
+
  private:
   Result<void> ask(const std::vector<std::string>& expected) {
     SLUICE_TRY(loads_, ask_for_earlier_loads(console_, job_, work_, expected, tables_));
@@ -402,6 +407,12 @@ Result<bool> keeps_earlier_table(const Console& console, const CopyJob& job, con
   if (job.is_sql_load()) return EarlierNames(console, job, work, tables, skipped).apply(std::move(empty));
   SLUICE_CHECK(check_earlier_rows(console, job, work, tables, skipped));
   return false;
+}
+
+Result<void> add_emptied_tables(const Console& console, const CopyJob& job, const WorkDirectory& work, std::vector<InputTable>& tables,
+                                std::vector<InputTable> empty, std::vector<SkippedFile>& skipped) {
+  if (!job.options.tables.empty() || tables.empty() || empty.empty() || !job.is_sql_load() || !selects_files(job.options)) return {};
+  return EarlierNames(console, job, work, tables, skipped).keep_names(std::move(empty));
 }
 
 Result<std::vector<InputTable>> find_earlier_member(const Console& console, const CopyJob& job, const WorkDirectory& work,

@@ -17,6 +17,11 @@ namespace sluice::app {
                                                std::vector<InputTable>& tables, std::vector<InputTable> empty,
                                                std::vector<SkippedFile>& skipped);
 
+// For `tables` that --sheet has named: only adds those of `empty` that have had rows.
+[[nodiscard]] Result<void> add_emptied_tables(const Console& console, const CopyJob& job, const WorkDirectory& work,
+                                              std::vector<InputTable>& tables, std::vector<InputTable> empty,
+                                              std::vector<SkippedFile>& skipped);
+
 // For a --table that selects none of several `tables`: the one that this table has been loaded from, before its workbook or archive gained
 // the others. The result has that one with the user's name, or is empty.
 [[nodiscard]] Result<std::vector<InputTable>> find_earlier_member(const Console& console, const CopyJob& job, const WorkDirectory& work,

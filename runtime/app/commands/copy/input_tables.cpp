@@ -170,7 +170,13 @@ class InputChoice {
     all_.insert(all_.begin(), named.begin(), named.end());
     has_named_tables_ = !named.empty();
     is_named_by_sheets_ = has_named_tables_ || (!merges_input(job_) && std::ranges::any_of(all_, has_chosen_sheet));
+    std::vector<std::string> blank;
+    for (const InputTable& table : empty_) {
+      if (has_unpacked_files(table)) blank.push_back(table.files.front().name);
+    }
+    for (InputTable& table : empty_) table.blank = {table.files.front().name};
     for (InputTable& table : all_) {
+      table.blank = blank;
       table.source_path = job_.source.path;
       if (!table.is_hidden) visible_.push_back(table);
     }
@@ -195,9 +201,12 @@ class InputChoice {
     }
     if (chosen.empty() && !report_.skipped.empty())
       return fail(copy_failure("source", "", fmt::format("{} holds no table. {}", job_.source.shown, skipped_text(' ')), ""));
-    SLUICE_TRY(const bool keeps_name, is_named_by_sheets_
-                                          ? Result<bool>(false)
-                                          : keeps_earlier_table(console_, job_, work_, chosen, std::move(empty_), report_.skipped));
+    bool keeps_name = false;
+    if (is_named_by_sheets_) {
+      SLUICE_CHECK(add_emptied_tables(console_, job_, work_, chosen, std::move(empty_), report_.skipped));
+    } else {
+      SLUICE_TRY(keeps_name, keeps_earlier_table(console_, job_, work_, chosen, std::move(empty_), report_.skipped));
+    }
     if (selects_files(job_.options)) add_cells_below(chosen, report_.skipped);
     // After a partial failure, the user may have removed all tables but one, which has been loaded under its own name.
     std::error_code ignored;

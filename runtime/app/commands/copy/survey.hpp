@@ -100,8 +100,9 @@ struct InputTable {
   bool is_named_by_file = false;
   std::optional<std::vector<std::string>> types{};  // the values of --type and --key that apply to this table
   std::optional<std::vector<std::string>> key{};
+  std::vector<std::string> blank{};  // the names of the whole input's blank sheets and members without bytes
 };
-BOOST_DESCRIBE_STRUCT(InputTable, (), (name, is_hidden, columns, files, source_path, is_named_by_file, types, key))
+BOOST_DESCRIBE_STRUCT(InputTable, (), (name, is_hidden, columns, files, source_path, is_named_by_file, types, key, blank))
 
 struct SkippedFile {
   std::string shown{};
