@@ -83,6 +83,7 @@ std::string WorkbookWriter::unused_member_name(const std::string& wanted, const 
 
 void WorkbookWriter::add_blank_sheet(const std::string& name) {
   inputs_.push_back(UnpackedFile(space_, fmt::format("{}/{}", shown_, as_member_name(name))).finish(".tsv"));
+  inputs_.back().sheet = std::make_shared<readers::SheetFacts>();
 }
 
 void WorkbookWriter::write_sheet(Sheet& sheet, const std::vector<SheetChoice>& choices) {
@@ -109,7 +110,7 @@ void WorkbookWriter::write_sheet(Sheet& sheet, const std::vector<SheetChoice>& c
 
 void WorkbookWriter::finish(std::vector<readers::SurveyInput>& inputs) {
   if (!candidates_.empty()) write_chosen_sheets();
-  const auto is_visible = [](const readers::SurveyInput& input) { return input.sheet && !input.is_hidden; };
+  const auto is_visible = [](const readers::SurveyInput& input) { return input.sheet && input.size > 0 && !input.is_hidden; };
   const bool shows_one = std::ranges::count_if(inputs_, is_visible) == 1;
   for (readers::SurveyInput& input : inputs_) {
     input.sheet_number = inputs.size() + 1;

@@ -6,6 +6,7 @@ from tests.integration.copy.load_cases import LEDGER
 from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
 from tests.support.command_line import main
 from tests.support.waiting import wait_for
+from tests.support.waiting import wait_for
 
 
 class Postgres(ServerDaily, PostgresCase):
@@ -111,7 +112,7 @@ class PostgresChanges(ServerChanges, PostgresCase):
 
     def test_a_correction_does_not_scan_a_child_table_for_each_row(self):
         def scans():
-            self.until(lambda: self.sql("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database()") == "1", "the statistics")
+            wait_for(lambda: self.sql("SELECT n_tup_del FROM pg_stat_user_tables WHERE relname = 't'") == "1000", "the statistics", 60)
             return int(self.sql("SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 'child'"))
 
         self.write("t/0.csv", "id,v\n0,a\n")

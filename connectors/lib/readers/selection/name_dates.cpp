@@ -65,8 +65,10 @@ struct NameDate {
 };
 
 bool starts_date_with_year(std::string_view name) {
-  static const RE2 pattern(R"((?:^|\D)(?:19|20)\d\d(?:-[01]\d-[0-3]\d|[01]\d[0-3]\d))", RE2::Latin1);
-  return RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), pattern);
+  // The group takes a date that ends with its year, which a time of day may follow: 31-03-2026-10-30.
+  static const RE2 pattern(R"((?:^|\D)(?:(\d\d[-._]\d\d[-._](?:19|20)\d\d\D)|(?:19|20)\d\d[-._/ ]?[01]\d[-._/ ]?[0-3]\d))", RE2::Latin1);
+  re2::StringPiece year_last;
+  return RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), pattern, &year_last) && year_last.empty();
 }
 
 // The first form that matches decides. A date of numbers that starts with its year needs no rewriting.
