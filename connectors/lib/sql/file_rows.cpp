@@ -24,14 +24,15 @@ constexpr const char* kPostgresReferences = R"(
        AND (c.attrelid, c.attnum, p.attrelid, p.attnum) = (conrelid, child, confrelid, parent)
       AND (confdeltype IN ('c', 'n', 'd')
         OR (NOT (condeferred AND confdeltype = 'a') AND has_table_privilege(conrelid, 'SELECT') AND NOT row_security_active(conrelid))))";
-// PostgreSQL looks for the children of each deleted row, and scans their table for that unless it has an index. This returns the quoted
-// schema, table and columns of such keys to the table {0}, if the user may create the index.
+// PostgreSQL looks for the children of each deleted row, and scans their table for that unless it has an index. For each such key to
+// the table {0}, this returns the id, the quoted schema, table and columns, and whether an index can exist just for the deletion.
 constexpr const char* kPostgresUnindexedKeys = R"(
-    SELECT DISTINCT relnamespace::regnamespace, conrelid::regclass,
-      (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey))
-    FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
-    WHERE confrelid = {0}::regclass AND conparentid = 0 AND conrelid <> confrelid AND NOT condeferred
-      AND pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
+    SELECT k.oid, relnamespace::regnamespace, conrelid::regclass,
+      (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey)),
+      (pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
+        AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = conrelid AND tgdeferrable))::int
+    FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid
+    WHERE confrelid = {0}::regclass AND conparentid = 0
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = conrelid AND indisvalid AND indpred IS NULL AND indkey[0] = ANY(conkey)))";
 // Building an index costs about as much as this many scans.
 constexpr std::int64_t kUnindexedDeletionsMax = 50;
@@ -57,7 +58,9 @@ class FileRowDeletion {
 
   std::vector<std::string> statements() {
     if (labels_.empty()) return {};
-    const std::int64_t count = check_counts();
+    if (check_counts() > kUnindexedDeletionsMax && ledger_.system == System::kPostgres) {
+      for (auto& row : ledger_.select(fmt::format(kPostgresUnindexedKeys, ledger_.literal(table_)))) unindexed_[row.at(0)] = row;
+    }
     if (load_.is_direct) check_no_value_is_lost();
     const bool refers_to_itself = check_references();
     const std::string rows = fmt::format("FROM {} WHERE {}", table_, is_deleted(table_));
@@ -67,7 +70,7 @@ class FileRowDeletion {
       const std::string text = fmt::format("a policy, rule or trigger of table {} keeps the earlier rows of {}", ledger_.target, files_);
       const std::string check = fmt::format("BEGIN IF EXISTS (SELECT {}) THEN RAISE '%', {}; END IF; END", rows, ledger_.literal(text));
       std::vector<std::string> all{deletion, "DO " + ledger_.literal(check)};
-      if (count > kUnindexedDeletionsMax) add_passing_indexes(all);
+      add_passing_indexes(all);
       return all;
     }
     // MySQL checks a key after each row, so it would not delete a parent before its child. It hides the keys of tables that the user
@@ -107,10 +110,11 @@ class FileRowDeletion {
   }
 
   void add_passing_indexes(std::vector<std::string>& statements) const {
-    for (const auto& row : ledger_.select(fmt::format(kPostgresUnindexedKeys, ledger_.literal(table_)))) {
-      const std::string index = fmt::format("sluice_file_rows_{}", statements.size());
-      statements.insert(statements.begin(), fmt::format("CREATE INDEX {} ON {} ({})", index, row.at(1), row.at(2)));
-      statements.push_back(fmt::format("DROP INDEX {}.{}", row.at(0), index));
+    for (const auto& [id, row] : unindexed_) {
+      if (row.at(4) != "1") continue;
+      const std::string index = "sluice_file_rows_" + id;
+      statements.insert(statements.begin(), fmt::format("CREATE INDEX {} ON {} ({})", index, row.at(2), row.at(3)));
+      statements.push_back(fmt::format("DROP INDEX {}.{}", row.at(1), index));
     }
   }
 
@@ -156,6 +160,8 @@ class FileRowDeletion {
       bool is_own = false;
       bool is_hidden = false;
       std::string join;
+      std::string parents;
+      std::string children;
     };
     const bool is_postgres = ledger_.system == System::kPostgres;
     const char* const query = is_postgres ? kPostgresReferences : ledger_.system == System::kMysql ? kMysqlReferences : kSqliteReferences;
@@ -165,6 +171,8 @@ class FileRowDeletion {
       reference.is_own = row.at(2) == "1";
       reference.is_hidden = row.at(4).empty();
       append_item(reference.join, fmt::format("t.{} = c.{}", name(row.at(4)), name(row.at(3))), " AND ");
+      append_item(reference.parents, "t." + name(row.at(4)));
+      append_item(reference.children, "c." + name(row.at(3)));
     }
     bool refers_to_itself = false;
     for (const auto& [key, reference] : references) {
@@ -172,7 +180,13 @@ class FileRowDeletion {
       refers_to_itself = refers_to_itself || reference.is_own;
       const std::string join = reference.is_hidden ? "" : fmt::format(" JOIN {} c ON {}", child, reference.join);
       const std::string stays = reference.is_own && !reference.is_hidden ? fmt::format(" AND ({}) IS NOT TRUE", is_deleted("c")) : "";
-      if (ledger_.select(fmt::format("SELECT 1 FROM {} t{} WHERE {}{} LIMIT 1", table_, join, is_deleted("t"), stays)).empty()) continue;
+      // The planner expects few rows with the labels, so a join would scan the children once for each.
+      const std::string probe =
+          unindexed_.contains(key.second) && !reference.is_hidden
+              ? fmt::format("SELECT {0} FROM {1} t WHERE {2} INTERSECT SELECT {3} FROM {4} c WHERE ({3}) IS NOT NULL{5}", reference.parents,
+                            table_, is_deleted("t"), reference.children, child, stays)
+              : fmt::format("SELECT 1 FROM {} t{} WHERE {}{}", table_, join, is_deleted("t"), stays);
+      if (ledger_.select(probe + " LIMIT 1").empty()) continue;
       refuse_load(
           fmt::format("{} has changed, but rows of {} refer to rows of table {} that it would delete", files_, child, ledger_.target),
           load_.upsert_key.empty() ? "Pass --upsert, which deletes only the rows whose keys the file no longer has."
@@ -187,8 +201,9 @@ class FileRowDeletion {
   JsonValue deletions_;
   std::string column_;  // quoted
   std::string table_ = qualified(ledger_.target);
-  std::string files_;   // for messages
-  std::string labels_;  // a list of literals
+  std::string files_;                                          // for messages
+  std::string labels_;                                         // a list of literals
+  std::map<std::string, std::vector<std::string>> unindexed_;  // the rows of kPostgresUnindexedKeys by their id
 };
 
 }  // namespace

@@ -75,6 +75,19 @@ class AsJob(CopyCase):
         self.run_saved("people.txt", "t.db", "--format", "csv")
         self.assertEqual(self.query("t.db", "SELECT city FROM people"), [("London",), ("Paris",)])
 
+    def test_a_job_skips_an_upload_until_it_is_renamed(self):
+        self.write("in/a.csv", "id,v\n1,a\n")
+        self.write("in/b.csv.filepart", "id,v\n2,12")
+        self.write("t.toml", 'edition = 4\nsource = { plugin = "file_source", paths = ["in/*"] }\n'
+                             'sink = { plugin = "sqlite_sink", path = "t.db", table = "t" }\n')
+        for rows in [(1, "a")], [(1, "a"), (2, "1234")]:
+            done = subprocess.run([PROGRAM, "run", "t.toml", "--until-drained", "--strict"], cwd=self.root, capture_output=True, text=True,
+                                  env=self.env | {"SLUICE__HTTP__TCP": "false"}, timeout=240, check=False)
+            self.assertEqual((done.returncode, "b.csv.filepart" in done.stderr), (0, len(rows) == 1), done.stderr)
+            self.assertEqual(self.query("t.db", "SELECT id, v FROM t ORDER BY id"), rows)
+            self.write("in/b.csv.filepart", "id,v\n2,1234\n")
+            (self.root / "in/b.csv.filepart").rename(self.root / "in/b.csv")
+
     def test_save_needs_no_files_yet(self):
         (self.root / "later").mkdir()
         saved = self.copy("later", "t.db", "--save", "job")

@@ -124,6 +124,10 @@ class PostgresChanges(ServerChanges, PostgresCase):
         self.assertEqual(self.values(), ["0|a", "1|b"])
         self.assertLess(scans(), 10)
         self.assertEqual(self.sql("SELECT count(*) FROM pg_indexes WHERE tablename = 'child'"), "0")
+        self.write("t/0.csv", "id,v\n0,a\n" + "".join(f"{number},a\n" for number in range(2, 100)))
+        self.labelled()
+        self.write("t/0.csv", "id,v\n0,b\n")
+        self.assertIn("rows of child refer to", self.stopped())
 
     def test_a_deferred_key_lets_the_rows_come_back(self):
         self.write("t/a.csv", "id,v\n1,a\n")
