@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "connectors/lib/readers/selection/known_files.hpp"
+#include "connectors/lib/readers/selection/name_dates.hpp"
 #include "connectors/sources/file_source/tests/survey_all.hpp"
 
 namespace {
@@ -18,6 +19,7 @@ void match_with_known_files(std::string_view text) {
   using namespace sluice;
   const std::string_view list = text.substr(0, text.find('\n'));
   const std::string_view content = text.substr(std::min(list.size() + 1, text.size()));
+  (void)readers::NameDates({std::string(list), std::string(content.substr(0, 100))}).sortable(list);
   std::optional<readers::KnownFiles> known;
   try {
     known.emplace(list);

@@ -210,6 +210,10 @@ void FileSource::open(std::optional<std::string_view> state) {
   Conditions conditions;
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
+  // A one-off job ends before anyone sees its status.
+  for (const Condition& condition : conditions.list()) {
+    if (condition.code == "file.upload") context_.log(LogLevel::kInfo, condition.text);
+  }
   for (const auto& [id, file] : listing.files) {
     options_.tail.partition_types->observe(readers::stable_path(config_.list.get(), file.path));
     if (::faccessat(AT_FDCWD, file.path.c_str(), R_OK, AT_EACCESS) == 0 || errno == ENOENT) continue;

@@ -21,6 +21,7 @@ constexpr sluice::Code kS3SourceCodes[] = {
     {"s3.unreadable", sluice::CodeKind::kRetry, "An S3 object is binary, corrupt, archived or not accessible."},
     {"s3.unverified", sluice::CodeKind::kRetry,
      "So many old objects were deleted while s3_source was stopped that it cannot rule out a late one among them."},
+    {"s3.upload", sluice::CodeKind::kRetry, "An object has the temporary name of an upload. It is read under its final name."},
 };
 
 SLUICE_PLUGIN("s3_source", SLUICE_SDK_VERSION, sluice::s3::S3Source);

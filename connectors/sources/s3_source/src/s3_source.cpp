@@ -262,7 +262,10 @@ void S3Source::consider(ObjectInfo object) {
     scan_.unlisted.erase(id);
     if (!begun.empty()) state_.partial[id] = begun.mapped();
   }
-  if (!settings_.selects(object)) return;
+  if (!settings_.selects(object)) {
+    if (settings_.matches(object)) scan_.upload = object.key;
+    return;
+  }
   if (const readers::Plan* const plan = reader_options_.plan.get(); plan != nullptr && !plan->inputs().empty()) {
     const readers::Plan::Input* const input = plan->input(object.key);
     if (input == nullptr || input->stamp != object.etag) return;
@@ -361,6 +364,10 @@ void S3Source::finish_scan() {
     holds ? context_.set_condition(condition) : context_.clear_condition(condition.code);
   };
   context_.clear_condition("s3.missing_permission");  // each object now has its own condition
+  show(!scan_.upload.empty(), {.code = "s3.upload",
+                               .severity = Severity::kInfo,
+                               .text = scan_.upload + " is skipped, because its name is temporary",
+                               .hint = "to read it, set `skip_uploads = false`"});
   show(scan_.over_limit, {.code = "s3.too_many_objects",
                           .severity = Severity::kError,
                           .text = fmt::format("{} has more than {} objects; the rest are waiting", state_.location, settings_.max_objects),

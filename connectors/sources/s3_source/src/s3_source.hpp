@@ -24,6 +24,7 @@ struct Scan {
   bool begun = false;
   bool listed_all = false;
   bool over_limit = false;
+  std::string upload{};           // the key of one that was skipped
   std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
   std::deque<ListedObject> queue{};
   std::size_t surveyed = 0;                // objects at the start of the queue whose survey is over
