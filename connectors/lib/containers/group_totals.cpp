@@ -19,6 +19,7 @@ constexpr double kGroupSumTolerance = 1e-9;
 GroupTotals::Fit GroupTotals::Heading::add_part(const Values& part) {
   std::size_t compared = 0;
   std::size_t matches = 0;
+  std::size_t distinct = 0;
   std::size_t exceeded = 0;
   for (std::size_t i = 0; i < kColumnsMax; ++i) {
     if (values[i] == 0) continue;
@@ -26,10 +27,11 @@ GroupTotals::Fit GroupTotals::Heading::add_part(const Values& part) {
     sums[i] += part[i];
     if (part[i] != 0) ++summands[i];
     const bool is_sum = std::abs(sums[i] - values[i]) <= kGroupSumTolerance * std::abs(values[i]);
-    matches += is_sum && summands[i] >= kGroupSummandsMin ? 1 : 0;
+    // Columns that repeat a number, as the months of a budget do, are no further evidence.
+    if (is_sum && summands[i] >= kGroupSummandsMin) distinct += ++matches == 1 || values[i] != values[i - 1] ? 1 : 0;
     exceeded += !is_sum && std::abs(sums[i]) > std::abs(values[i]) ? 1 : 0;
   }
-  if (matches >= matches_min && matches * 2 > compared) return Fit::kTotal;
+  if (distinct >= matches_min && matches * 2 > compared) return Fit::kTotal;
   return exceeded * 2 >= compared || ++parts == kGroupPartsMax ? Fit::kExceeded : Fit::kOpen;
 }
 

@@ -74,6 +74,7 @@ std::shared_ptr<const InputList> InputList::load(const std::string& path) {
     JsonDocument document;
     const JsonValue table = document.parse(json.view());
     for (const JsonValue name : table["blank"]) list->blank_.emplace(name.text());
+    for (const JsonValue name : table["sheets"]) list->sheets_.emplace(name.text());
     for (const JsonValue entry : table["files"]) {
       const std::string_view name = entry["is_unpacked"].as_bool() == true ? entry["name"].text() : "";
       list->entries_.emplace(entry["path"].text(), Entry{std::string(name), read_sheet_facts(entry["sheet"]),
@@ -88,6 +89,13 @@ std::shared_ptr<const InputList> InputList::load(const std::string& path) {
 const InputList::Entry* InputList::find(std::string_view path) const {
   const auto found = entries_.find(encoded_path(path));
   return found == entries_.end() ? nullptr : &found->second;
+}
+
+bool InputList::has_lost(std::string_view name) const {
+  const std::string_view workbook = name.substr(0, name.rfind('/') + 1);
+  const auto sibling = sheets_.lower_bound(workbook);
+  const bool is_listed = sibling != sheets_.end() && sibling->starts_with(workbook) && sibling->rfind('/') + 1 == workbook.size();
+  return blank_.contains(name) || (is_listed && !sheets_.contains(name));
 }
 
 std::string encoded_path(std::string_view path) {

@@ -63,12 +63,13 @@ class InputList {
 
   // Null if the file is not to be read.
   [[nodiscard]] const Entry* find(std::string_view path) const;
-  // Whether the input has a blank sheet or a member without bytes of this name. It belongs to no table, but may have had rows.
-  [[nodiscard]] bool is_blank(std::string_view name) const { return blank_.contains(name); }
+  // Whether the sheet or member of this name is blank, or its workbook no longer has it. It may have had rows.
+  [[nodiscard]] bool has_lost(std::string_view name) const;
 
  private:
   std::map<std::string, Entry, std::less<>> entries_;
   std::set<std::string, std::less<>> blank_;
+  std::set<std::string, std::less<>> sheets_;
 };
 
 // Percent-encodes `%` and the bytes that JSON cannot hold.

@@ -25,17 +25,21 @@ constexpr const char* kPostgresReferences = R"(
       AND (confdeltype IN ('c', 'n', 'd')
         OR (NOT (condeferred AND confdeltype = 'a') AND has_table_privilege(conrelid, 'SELECT') AND NOT row_security_active(conrelid))))";
 // PostgreSQL looks for the children of each deleted row, and scans their table for that unless it has an index. For each such key to
-// the table {0}, this returns the id, the quoted schema, table and columns, and whether an index can exist just for the deletion.
+// the table {0}, this returns the id, the quoted schema, table and columns, and the table's bytes if an index can exist just for the
+// deletion.
 constexpr const char* kPostgresUnindexedKeys = R"(
     SELECT k.oid, relnamespace::regnamespace, conrelid::regclass,
       (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = conrelid AND attnum = ANY(conkey)),
-      (pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
-        AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = conrelid AND tgdeferrable))::int
+      CASE WHEN pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
+          AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = conrelid AND tgdeferrable)
+        THEN greatest(pg_relation_size(c.oid), (SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid))) ELSE 0 END
     FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid
     WHERE confrelid = {0}::regclass AND conparentid = 0
       AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = conrelid AND indisvalid AND indpred IS NULL AND indkey[0] = ANY(conkey)))";
 // Building an index costs about as much as this many scans.
 constexpr std::int64_t kUnindexedDeletionsMax = 50;
+// The index locks its table, which is not worth less than some seconds of scanning.
+constexpr double kUnindexedScanBytesMax = 5e8;
 constexpr const char* kMysqlReferences = R"(
     SELECT concat(table_schema, '.', constraint_name),
       concat('`', replace(table_schema, '`', '``'), '`.`', replace(table_name, '`', '``'), '`'),
@@ -70,7 +74,7 @@ class FileRowDeletion {
       const std::string text = fmt::format("a policy, rule or trigger of table {} keeps the earlier rows of {}", ledger_.target, files_);
       const std::string check = fmt::format("BEGIN IF EXISTS (SELECT {}) THEN RAISE '%', {}; END IF; END", rows, ledger_.literal(text));
       std::vector<std::string> all{deletion, "DO " + ledger_.literal(check)};
-      add_passing_indexes(all);
+      add_passing_indexes(rows, all);
       return all;
     }
     // MySQL checks a key after each row, so it would not delete a parent before its child. It hides the keys of tables that the user
@@ -109,9 +113,10 @@ class FileRowDeletion {
     return fmt::format("{} AND NOT EXISTS (SELECT 1 FROM {} sluice_s WHERE {})", has_label(row), qualified(ledger_.staging), same_key);
   }
 
-  void add_passing_indexes(std::vector<std::string>& statements) const {
+  void add_passing_indexes(const std::string& rows, std::vector<std::string>& statements) const {
+    const double deleted = unindexed_.empty() ? 0 : std::stod(ledger_.select("SELECT count(*) " + rows).at(0).at(0));
     for (const auto& [id, row] : unindexed_) {
-      if (row.at(4) != "1") continue;
+      if (deleted <= kUnindexedDeletionsMax || deleted * std::stod(row.at(4)) < kUnindexedScanBytesMax) continue;
       const std::string index = "sluice_file_rows_" + id;
       statements.insert(statements.begin(), fmt::format("CREATE INDEX {} ON {} ({})", index, row.at(2), row.at(3)));
       statements.push_back(fmt::format("DROP INDEX {}.{}", row.at(1), index));

@@ -301,6 +301,27 @@ class Changes(DailyHelpers):
             self.labelled("--one-table")
             self.assertEqual((self.values(), self.labelled("--one-table")[0]), ([*kept, "3|c"], 0))
 
+    def test_a_sheet_stays_in_its_table_when_another_comes_or_goes(self):
+        def book(number, has_notes):
+            return workbook(t=[["id", "v"], [number, "a"]], **{"notes": [["topic", "remark", "author"], [number, "y", "z"]]} if has_notes else {})
+
+        for name, content in ("a", book(1, True)), ("b", book(2, True)), ("c", book(3, False)):
+            self.write(f"in/{name}.xlsx", content)
+        self.copy("in", self.url, "--new-files", *LABEL)
+        self.deliver("in/a.xlsx", book(1, False))
+        self.deliver("in/c.xlsx", book(3, True))
+        self.copy("in", self.url, "--new-files", *LABEL)
+        self.assertEqual((self.values(), self.sql("SELECT id FROM c"), self.sql("SELECT topic FROM notes ORDER BY 1")), (["1|a", "2|a"], "3", "2\n3"))
+        self.assertNotIn("a", self.tables())
+
+    def test_a_sheet_that_the_command_leaves_out_keeps_its_rows(self):
+        first, second = [["id", "v"], [1, "a"]], [["id", "v"], [2, "b"]]
+        self.write("t/a.xlsx", workbook(jan=first, feb=second))
+        for sheet in "jan", "feb":
+            self.labelled("--sheet", sheet)
+        self.deliver("t/a.xlsx", workbook(closed=first, feb=second))
+        self.assertEqual((self.labelled("--sheet", "feb")[0], self.values()), (0, ["1|a", "2|b"]))
+
     def test_a_blank_sheet_empties_its_own_table(self):
         first, second = [["id", "v"], [1, "a"]], [["topic", "remark", "author"], ["x", "y", "z"]]
         for options in (), ("--sheet", "t", "--sheet", "notes"):
@@ -360,7 +381,9 @@ class Changes(DailyHelpers):
                 ("11.03.2026", "12.03.2026", "01.04.2026"), ("30-03-26", "31-03-26", "01-04-26"), ("26-03-30", "26-03-31", "26-04-01"),
                 ("Feb 2026", "March 2026", "April 2026"), ("30 Dec 2025", "31 Dec 2025", "1 Jan 2026"), ("feb", "mar", "apr"),
                 ("11_2025", "12_2025", "01_2026"), ("2026_03_30_1930", "2026_03_31_1930", "2026_04_01_1929"),
-                ("30-03-2026-10-30", "31-03-2026-10-30", "01-04-2026-10-20"), ("10051999", "10052000", "10052100")]):
+                ("30-03-2026-10-30", "31-03-2026-10-30", "01-04-2026-10-20"), ("30-Mar-2026_0930", "31-Mar-2026_0930", "01-Apr-2026_0930"), ("30.3.2026_0930", "31.3.2026_0930", "1.4.2026_0930"),
+                ("Nov-25", "Dec-25", "Jan-26"), ("30-Dec", "31-Dec", "01-Jan"), ("20251230", "20251231", "20260101"),
+                ("10051999", "10052000", "10052100")]):
             with self.subTest(names):
                 first, late, last = (f"in{number}/sales-{name}.csv" for name in names)
                 for name, rows in (first, "1,first\n2,first\n"), (last, "1,last\n"), (late, "1,late\n2,late\n"):

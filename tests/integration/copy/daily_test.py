@@ -6,7 +6,6 @@ from tests.integration.copy.load_cases import LEDGER
 from tests.integration.copy.load_test import MysqlCase, PostgresCase, SqliteCase
 from tests.support.command_line import main
 from tests.support.waiting import wait_for
-from tests.support.waiting import wait_for
 
 
 class Postgres(ServerDaily, PostgresCase):

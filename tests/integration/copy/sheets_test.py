@@ -319,6 +319,7 @@ class Rules(SheetHelpers, SqliteCase):
             "counting": [["id", "amount"], [1, 10], [2, 20], [3, 30]],
             "ranking": [["name", "points"], *([f"n{n}", n * 1000] for n in range(9, 0, -1))],
             "fibonacci": [["n", "value"], *enumerate((1, 1, 2, 3, 5, 8, 13, 21), 1)],
+            "budget": [["item", *"abcdefghijkl"], *([f"n{n}", *[cost] * 12] for n, cost in enumerate((70, 500, 200, 200, 100, 30)))],
             "ages": [["age", "people"], *([n, 90 - n] for n in range(20)), ["20+", 400]],
             "sparse": [["name", "score", "rank"], ["Ann", 1, 2], ["Bob", None, None], ["Cy", 3, "n/a"], ["Dee", None, None]],
             "groups": [["name", "score"], ["Ann", 4], ["Bob", 9], [], ["Cy", 2], ["Dee", 7], [], ["Eve", 5]],

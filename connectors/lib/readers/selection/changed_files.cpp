@@ -56,7 +56,7 @@ void FileSelection::add_emptied_files() {
     struct stat facts{};
     const bool is_emptied = workbook_part(entry.identity).empty()
                                 ? ::stat(entry.path.c_str(), &facts) == 0 && S_ISREG(facts.st_mode) && facts.st_size == 0
-                                : rules_.options.list && rules_.options.list->is_blank(without_range(entry.path));
+                                : rules_.options.list && rules_.options.list->has_lost(without_range(entry.path));
     if (!is_emptied) continue;
     paths.insert(entry.path);
     files_.push_back({.input = {.name = entry.path, .shown = entry.path},
@@ -147,18 +147,6 @@ void FileSelection::find_changed_files() {
   claim(/*adds=*/false, [&](const File& file) { return std::vector{known_.at(file.path)}; });
   claim(/*adds=*/false, [&](const File& file) { return known_.with_identity(file.input); });
   claim(/*adds=*/true, [&](const File& file) { return lost_sheets(file); });
-  // A workbook that has lost a sheet has changed, although its other sheets are as they were.
-  for (File& file : files_) {
-    if (file.match.file == nullptr || file.is_left_out) continue;
-    std::vector<KnownFile*> lost = lost_sheets(file);
-    std::erase_if(lost, [&](const KnownFile* entry) {
-      return entry->rows == 0 || entry->source != source_ || without_range(entry->path) == without_range(file.path);
-    });
-    if (lost.empty()) continue;
-    for (KnownFile* const entry : lost) entry->is_claimed = true;
-    lost.insert(lost.begin(), std::exchange(file.match, {}).file);
-    file.earlier = std::move(lost);
-  }
   for (File& file : files_) {
     if (file.is_unknown()) attempt(file, [&] { check_not_archived(file); });
   }

@@ -9,6 +9,7 @@
 #include <charconv>
 #include <climits>
 #include <optional>
+#include <utility>
 
 #include "connectors/lib/readers/plan/spellings.hpp"
 
@@ -16,7 +17,7 @@ namespace sluice::readers {
 namespace {
 
 // A form's groups are the date's text and then its parts. `parts` names them: y, m, d, n for a month's name, and ? for a number whose
-// meaning depends on the order.
+// meaning depends on the order. A form without them sorts as it is.
 struct NameDateForm {
   RE2 pattern;
   std::string_view parts;
@@ -49,8 +50,11 @@ struct NameDateForm {
 struct NameDate {
   std::size_t begin = 0;
   std::size_t end = 0;
+  bool is_sortable = false;       // it has only numbers, and starts with the year
   std::array<int, 3> known = {};  // the year, month and day; 0 if missing or open
   std::vector<int> open = {};     // the numbers whose meaning depends on the order
+
+  [[nodiscard]] bool lacks_year() const { return !is_sortable && open.empty() && known[0] == 0; }
 
   [[nodiscard]] std::optional<std::array<int, 3>> in_order(unsigned order) const {
     std::array<int, 3> date = known;
@@ -64,37 +68,36 @@ struct NameDate {
   }
 };
 
-bool starts_date_with_year(std::string_view name) {
-  // The group takes a date that ends with its year, which a time of day may follow: 31-03-2026-10-30.
-  static const RE2 pattern(R"((?:^|\D)(?:(\d\d[-._]\d\d[-._](?:19|20)\d\d\D)|(?:19|20)\d\d[-._/ ]?[01]\d[-._/ ]?[0-3]\d))", RE2::Latin1);
-  re2::StringPiece year_last;
-  return RE2::PartialMatch(re2::StringPiece(name.data(), name.size()), pattern, &year_last) && year_last.empty();
+std::optional<NameDate> match_name_date(const NameDateForm& form, std::string_view name) {
+  std::array<re2::StringPiece, 5> groups;
+  if (!form.pattern.Match({name.data(), name.size()}, 0, name.size(), RE2::UNANCHORED, groups.data(),
+                          form.pattern.NumberOfCapturingGroups() + 1))
+    return std::nullopt;
+  const auto begin = static_cast<std::size_t>(groups[1].data() - name.data());
+  NameDate date{begin, begin + groups[1].size(), form.parts.empty()};
+  for (std::size_t i = 0; i < form.parts.size(); ++i) {
+    const std::string_view part(groups[i + 2].data(), groups[i + 2].size());
+    int number = form.parts[i] == 'n' ? month_of_name(part) : 0;
+    std::from_chars(part.data(), part.data() + part.size(), number);
+    if (form.parts[i] == '?') date.open.push_back(number);
+    if (form.parts[i] != '?') date.known[form.parts[i] == 'y' ? 0 : form.parts[i] == 'd' ? 2 : 1] = number;
+  }
+  return date;
 }
 
-// The first form that matches decides. A date of numbers that starts with its year needs no rewriting.
+// A time of day can make a second date of the year, as in 31-03-2026_0930, so the leftmost whole date counts.
 std::optional<NameDate> find_name_date(std::string_view name) {
-  if (starts_date_with_year(name)) return std::nullopt;
-  static const NameDateForm forms[] = {{"Y~N~D", "ynd"}, {"D~N~Y", "dny"}, {"N~D~Y", "ndy"}, {"D-D-Y", "??y"},     {"D[.]D[.]Y", "??y"},
-                                       {"D_D_Y", "??y"}, {"D D Y", "??y"}, {"D/D/Y", "??y"}, {"TTY", "??y"},       {"N~Y", "ny"},
-                                       {"Y~N", "yn"},    {"D~N~T", "dny"}, {"T-T-T", "???"}, {"T[.]T[.]T", "???"}, {"T_T_T", "???"},
-                                       {"Y[-._]D", ""},  {"D~N", "dn"},    {"N~D", "nd"},    {"N", "n"},           {"T[-._]Y", "my"}};
-  const re2::StringPiece text(name.data(), name.size());
-  for (const NameDateForm& form : forms) {
-    std::array<re2::StringPiece, 5> groups;
-    if (!form.pattern.Match(text, 0, text.size(), RE2::UNANCHORED, groups.data(), form.pattern.NumberOfCapturingGroups() + 1)) continue;
-    if (form.parts.empty()) return std::nullopt;
-    const auto begin = static_cast<std::size_t>(groups[1].data() - name.data());
-    NameDate date{begin, begin + groups[1].size()};
-    for (std::size_t i = 0; i < form.parts.size(); ++i) {
-      const std::string_view part(groups[i + 2].data(), groups[i + 2].size());
-      int number = form.parts[i] == 'n' ? month_of_name(part) : 0;
-      std::from_chars(part.data(), part.data() + part.size(), number);
-      if (form.parts[i] == '?') date.open.push_back(number);
-      if (form.parts[i] != '?') date.known[form.parts[i] == 'y' ? 0 : form.parts[i] == 'd' ? 2 : 1] = number;
-    }
-    return date;
+  static const NameDateForm whole[] = {{"Y~[01]\\d~[0-3]\\d+", ""}, {"Y~N~D", "ynd"}, {"D~N~Y", "dny"}, {"N~D~Y", "ndy"}, {"D-D-Y", "??y"},
+                                       {"D[.]D[.]Y", "??y"},        {"D_D_Y", "??y"}, {"D D Y", "??y"}, {"D/D/Y", "??y"}, {"TTY", "??y"}};
+  static const NameDateForm partial[] = {{"N~Y", "ny"},        {"Y~N", "yn"},    {"D~N~T", "dny"}, {"T-T-T", "???"},
+                                         {"T[.]T[.]T", "???"}, {"T_T_T", "???"}, {"Y[-._]D", ""},  {"D~N", "dn"},
+                                         {"N~D", "nd"},        {"N", "n"},       {"T[-._]Y", "my"}};
+  std::optional<NameDate> first;
+  for (const NameDateForm& form : whole) {
+    if (std::optional<NameDate> date = match_name_date(form, name); date && (!first || date->begin < first->begin)) first = std::move(date);
   }
-  return std::nullopt;
+  for (std::size_t i = 0; !first && i < std::size(partial); ++i) first = match_name_date(partial[i], name);
+  return first;
 }
 
 std::string series_of_name(std::string_view name) {
@@ -103,18 +106,15 @@ std::string series_of_name(std::string_view name) {
   return series;
 }
 
-}  // namespace
-
-NameDates::NameDates(const std::vector<std::string>& names) {
-  std::vector<std::optional<NameDate>> dates(names.size());
-  std::ranges::transform(names, dates.begin(), find_name_date);
+unsigned closest_date_order(const std::vector<NameDate>& dates) {
+  unsigned chosen = 0;
   std::pair<int, int> best(0, 0);  // the dates that fit, and their span as a negative number
   for (const unsigned order : {kYearFirst, kDayFirst, kMonthFirst}) {
     int fitting = 0;
     int first = INT_MAX;
     int last = 0;
-    for (const std::optional<NameDate>& date : dates) {
-      const auto parts = date && !date->open.empty() ? date->in_order(order) : std::nullopt;
+    for (const NameDate& date : dates) {
+      const auto parts = date.open.empty() ? std::nullopt : date.in_order(order);
       if (!parts) continue;
       const int day = ((((*parts)[0] * 12) + (*parts)[1]) * 31) + (*parts)[2];
       ++fitting;
@@ -123,11 +123,40 @@ NameDates::NameDates(const std::vector<std::string>& names) {
     }
     if (fitting == 0 || std::pair(fitting, first - last) <= best) continue;
     best = {fitting, first - last};
-    order_ = order;
+    chosen = order;
   }
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    const std::optional<NameDate>& date = dates[i];
-    if (date ? !date->in_order(order_) : !starts_date_with_year(names[i])) undated_.insert(series_of_name(names[i]));
+  return chosen;
+}
+
+}  // namespace
+
+NameDates::NameDates(const std::vector<std::string>& names) {
+  std::vector<NameDate> dates;
+  std::vector<std::string_view> dated;
+  std::set<int> months;  // of the dates without a year, like `numbers`
+  std::set<int> numbers;
+  for (const std::string& name : names) {
+    std::optional<NameDate> date = find_name_date(name);
+    if (!date) undated_.insert(series_of_name(name));
+    if (!date || date->is_sortable) continue;
+    if (date->lacks_year()) {
+      months.insert(date->known[1]);
+      numbers.insert(date->known[2]);
+    }
+    dates.push_back(*std::move(date));
+    dated.emplace_back(name);
+  }
+  order_ = closest_date_order(dates);
+  for (std::size_t i = 0; i < dates.size(); ++i) {
+    if (!dates[i].in_order(order_)) undated_.insert(series_of_name(dated[i]));
+  }
+  if (months.empty()) return;
+  constexpr int kShortYearMin = 20;
+  has_short_years_ = *numbers.begin() >= kShortYearMin && *numbers.rbegin() - *numbers.begin() < std::ssize(months);
+  int previous = *months.rbegin() - 12;
+  for (int widest = 0; const int month : months) {
+    if (month - previous > widest) first_month_ = month;
+    widest = std::max(widest, month - std::exchange(previous, month));
   }
 }
 
@@ -135,7 +164,9 @@ std::string NameDates::sortable(std::string_view name) const {
   const std::optional<NameDate> date = undated_.contains(series_of_name(name)) ? std::nullopt : find_name_date(name);
   const auto parts = date ? date->in_order(order_) : std::nullopt;
   if (!date || !parts) return std::string(name);
-  return fmt::format("{}{}-{}-{}{}", name.substr(0, date->begin), (*parts)[0], (*parts)[1], (*parts)[2], name.substr(date->end));
+  auto [year, month, day] = *parts;
+  if (date->lacks_year()) year = has_short_years_ ? day : static_cast<int>(month < first_month_);
+  return fmt::format("{}{}-{}-{}{}", name.substr(0, date->begin), year, month, day, name.substr(date->end));
 }
 
 }  // namespace sluice::readers

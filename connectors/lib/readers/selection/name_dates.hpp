@@ -19,7 +19,9 @@ class NameDates {
   [[nodiscard]] std::string sortable(std::string_view name) const;
 
  private:
-  unsigned order_ = 0;  // a bit of spellings.hpp, or 0 if no order fits
+  unsigned order_ = 0;            // a bit of spellings.hpp, or 0 if no order fits
+  bool has_short_years_ = false;  // the number beside a month's name is a year, as in Dec-25
+  int first_month_ = 1;           // of dates without a year; it follows the widest gap
   // Names without their digits. One name of the series has no date, so the numbers of the others may only look like dates.
   std::set<std::string> undated_;
 };

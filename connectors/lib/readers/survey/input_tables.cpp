@@ -411,6 +411,11 @@ std::string list_tables(const std::vector<SurveyInput>& inputs, const Options& o
   }
   json.end_array();
   write_empty_tables(empty, kept, json);
+  json.key("sheets").begin_array();
+  for (const SurveyInput& input : inputs) {
+    if (input.sheet) json.raw(json_quoted(input.shown));
+  }
+  json.end_array();
   json.key("skipped").raw(skipped).end_object();
   return out;
 }

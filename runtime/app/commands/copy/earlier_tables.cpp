@@ -169,7 +169,37 @@ class EarlierNames {
   Result<void> name_several_tables() {
     if (has_whole_table()) SLUICE_CHECK(continue_whole_table());
     restore_names();
+    return_sheets();
     return {};
+  }
+
+  // A workbook's only sheet is named after the workbook, so gaining or losing another sheet would move it to another table.
+  void return_sheets() {
+    std::map<std::string, InputTable> returned;
+    for (InputTable& table : tables_) {
+      std::vector<InputFile> files = std::exchange(table.files, {});
+      std::erase_if(files, [&](const InputFile& file) {
+        const std::set<std::string> owners = is_sheet_path(file.name) ? loads_.files.owners_of(file) : std::set<std::string>();
+        if (owners.size() != 1 || owners.contains(table_key(table.name)) || owners.contains(whole_)) return false;
+        const std::string& owner = *owners.begin();
+        const std::string workbook = input_table_name(member_name(std::filesystem::path(file.name).parent_path()), job_);
+        if (owner != table_key(suggested_table_name(file, job_)) && owner != table_key(workbook)) return false;
+        InputTable& home = returned.try_emplace(owner, table).first->second;
+        home.name = loads_.files.tables().at(owner).name;
+        home.files.push_back(file);
+        return true;
+      });
+      table.files = std::move(files);
+    }
+    std::erase_if(tables_, [](const InputTable& table) { return table.files.empty(); });
+    for (auto& [key, part] : returned) {
+      const auto home = std::ranges::find(tables_, key, [](const InputTable& table) { return table_key(table.name); });
+      if (home == tables_.end()) {
+        tables_.push_back(std::move(part));
+      } else {
+        *home = merged_members({*home, part}, {0, 1});
+      }
+    }
   }
 
   Result<void> continue_whole_table() {

@@ -176,7 +176,8 @@ class InputChoice {
     }
     for (InputTable& table : empty_) table.blank = {table.files.front().name};
     for (InputTable& table : all_) {
-      table.blank = blank;
+      if (selects_files(job_.options)) table.blank = blank;
+      if (selects_files(job_.options) && job_.options.sheets.empty()) table.sheets = listing.sheets;
       table.source_path = job_.source.path;
       if (!table.is_hidden) visible_.push_back(table);
     }

@@ -100,9 +100,11 @@ struct InputTable {
   bool is_named_by_file = false;
   std::optional<std::vector<std::string>> types{};  // the values of --type and --key that apply to this table
   std::optional<std::vector<std::string>> key{};
-  std::vector<std::string> blank{};  // the names of the whole input's blank sheets and members without bytes
+  // With --new-files, names in the whole input: of blank sheets and members, and of all sheets unless --sheet leaves some unread.
+  std::vector<std::string> blank{};
+  std::vector<std::string> sheets{};
 };
-BOOST_DESCRIBE_STRUCT(InputTable, (), (name, is_hidden, columns, files, source_path, is_named_by_file, types, key, blank))
+BOOST_DESCRIBE_STRUCT(InputTable, (), (name, is_hidden, columns, files, source_path, is_named_by_file, types, key, blank, sheets))
 
 struct SkippedFile {
   std::string shown{};
@@ -113,11 +115,12 @@ BOOST_DESCRIBE_STRUCT(SkippedFile, (), (shown, reason))
 // The result for the argument `lists_tables`.
 struct InputListing {
   std::vector<InputTable> tables{};
-  std::vector<InputTable> empty{};  // one for each file without bytes
+  std::vector<InputTable> empty{};    // one for each file without bytes
+  std::vector<std::string> sheets{};  // the names of all, with the hidden and the blank ones
   std::vector<SkippedFile> skipped{};
   std::string usage_problem{};
   std::optional<SurveyProblem> problem{};
 };
-BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, empty, skipped, usage_problem, problem))
+BOOST_DESCRIBE_STRUCT(InputListing, (), (tables, empty, sheets, skipped, usage_problem, problem))
 
 }  // namespace sluice::app
