@@ -41,6 +41,7 @@ std::string TableInfo::encode() const {
   if (marks_ends) out += R"(,"ends":true)";
   if (swapped) out += R"(,"swapped":true)";
   if (fork != 0) out += fmt::format(R"(,"fork":{})", fork);
+  if (!definition.empty()) out += R"(,"definition":)" + json_quote(definition);
   for (const Expression& each : expressions) {
     out += &each == expressions.data() ? R"(,"expressions":[)" : ",";
     out += fmt::format(R"({{"column":{},"digest":{},"serial":{}}})", json_quote(each.column), each.digest, each.serial);
@@ -71,7 +72,8 @@ TableInfo TableInfo::decode(std::string_view text) {
                  .fork = root["fork"].as_int64().value_or(0),
                  .covered = root["covered"].as_bool().value_or(false),
                  .marks_ends = root["ends"].as_bool().value_or(false),
-                 .swapped = root["swapped"].as_bool().value_or(false)};
+                 .swapped = root["swapped"].as_bool().value_or(false),
+                 .definition = std::string(root["definition"].text())};
   for (const JsonValue column : root["columns"]) info.column_ids.push_back(column.as_int64().value_or(0));
   for (const JsonValue column : root["generated"]) info.generated.emplace_back(column.text());
   for (const JsonValue each : root["expressions"]) {

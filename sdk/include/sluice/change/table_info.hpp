@@ -49,6 +49,7 @@ struct TableInfo {
   bool swapped = false;                       // it was renamed, and another captured table has taken its old name
   std::vector<std::string> generated = {};    // the columns that a PostgreSQL source computes; the events may lack them
   std::vector<Expression> expressions = {};   // a MySQL source knows them only in a snapshot
+  std::string definition = {};                // what a database of the source's kind must know to create the table
 
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;

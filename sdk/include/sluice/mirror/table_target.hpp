@@ -35,6 +35,7 @@ struct Table {
   bool native_types = false;              // the table was new or empty when a sink with MirrorOptions::native_types first saw it
   // With `redefines`: the columns that the replaced table got from its source. Empty if they are unknown.
   std::vector<std::string> former_columns = {};
+  std::string definition = {};  // of cdc::TableInfo; only in `create`, and not for a staging table
 
   [[nodiscard]] const std::string& live_name() const { return staging_for.empty() ? name : staging_for; }
 };
@@ -173,7 +174,7 @@ class TableTarget {
   [[nodiscard]] virtual std::optional<std::string> read_state(const std::string& key) = 0;
   virtual void write_state(const std::string& key, const std::optional<std::string>& value) = 0;
 
-  // With transactions, `begin` excludes every other writer of the state.
+  // With transactions, `begin` excludes every other writer of the state. An idle mirror begins about every ten seconds.
   virtual void begin() {}
   virtual void commit() {}
   // Discards the buffered operations. May be called outside a transaction.

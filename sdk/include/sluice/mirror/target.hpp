@@ -65,7 +65,8 @@ struct SchemaChange {
   // The values that existing rows have in some columns of `after`, by their source names. May be null. A target that adds such a column
   // with its value removes the entry. The engine assigns the others with write_bulk.
   std::vector<cdc::ColumnValue>* initial_values = nullptr;
-  bool keeps_rows = false;  // the snapshot of `refills` may lack old rows, so a change that would discard any must fail instead
+  bool keeps_rows = false;           // the snapshot of `refills` may lack old rows, so a change that would discard any must fail instead
+  std::string_view definition = {};  // of cdc::TableInfo
 };
 
 // Every function runs in the Store's transaction, after the buffered rows have been written.

@@ -366,7 +366,8 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                            .merges = !replaces(source.info) && merges(table),
                                            .has_column_ids = source.info.has_column_ids,
                                            .initial_values = initial_values,
-                                           .keeps_rows = refill == Refill::kMerge});
+                                           .keeps_rows = refill == Refill::kMerge,
+                                           .definition = source.info.definition});
   table.may_defer_key = refills && target_.can_defer_keys();
   target_.check_is_not_source(table.target, source.info);
   losses_.note_types(target_, table.target, after);

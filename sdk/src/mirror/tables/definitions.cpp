@@ -104,7 +104,9 @@ void Definitions::create(const Wanted& wanted) {
                      .staging_identity = old.staging_identity,
                      .native_types = old.has_staging ? old.native_types : work_.options.native_types};
   work_.layouts.save(name, with_definition(fresh, wanted));
-  work_.target.create(work_.layouts.live(name));
+  Table table = work_.layouts.live(name);
+  table.definition = wanted.definition;
+  work_.target.create(table);
 }
 
 void Definitions::follow(const Wanted& wanted) {

@@ -19,6 +19,7 @@ struct Wanted {
   bool can_reload = false;  // a snapshot would replace the rows
   bool was_loaded = false;  // by an earlier version of the sink
   bool keeps_rows = false;  // see SchemaChange
+  std::string definition = {};
 };
 
 // Creates, migrates, renames and replaces target tables. Every function can be repeated after a crash at any point.

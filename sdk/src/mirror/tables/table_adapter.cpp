@@ -202,7 +202,8 @@ std::string TableAdapter::follow(const SchemaChange& change) {
                       .refills = change.refills,
                       .can_reload = !change.shared,
                       .was_loaded = was_loaded(table),
-                      .keeps_rows = change.keeps_rows};
+                      .keeps_rows = change.keeps_rows,
+                      .definition = std::string(change.definition)};
   const bool is_same_table = !wanted.source_id.empty() && work_.layouts.get(name).source_id == wanted.source_id;
   if (is_same_table && was_moved(change.target)) {
     // A crash has interrupted the rename, and the events of the old topic have come first. The repeated rename discards them.
