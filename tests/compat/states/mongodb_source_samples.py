@@ -47,6 +47,7 @@ class Position(Shop, SourceSample):
         position = json.loads(state["state"]["bytes"])
         token = {"_data": f"82{time + 1:016X}" + json.loads(position["token_json"])["_data"][18:]}
         position |= {"token": base64.b64encode(bson.encode(token)).decode(), "token_json": json.dumps(token), "copy_time": time}
+        position.pop("landmark", None)
         for copy in position["copies"]:
             copy["uuid"] = self.uuid()
         return state | {"state": state["state"] | {"bytes": json.dumps(position)}}
@@ -163,6 +164,7 @@ class Mirror(Shop, PostgresTarget, Sample):
         token = f"82{time + 1:016X}" + bson.decode(base64.b64decode(position["resume_token"]))["_data"][18:]
         position["resume_token"] = base64.b64encode(bson.encode({"_data": token})).decode()
         position["collections"]["items"]["since"] = time
+        position.pop("landmark", None)
         return state | {"state": state["state"] | {"bytes": json.dumps(position)}}
 
     def await_steps(self, table, step, count):

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A replica set of three members and a sharded cluster, both without logins."""
+"""A replica set of three members and a sharded cluster, both without logins, and backups of their files."""
 import contextlib
+import os
+import shutil
+import signal
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +20,7 @@ from tests.support.waiting import wait_for
 class Process(Server):
     def __init__(self, directory: Path, words: Sequence[object]) -> None:
         super().__init__(directory)
+        (directory / "data").mkdir()
         self.words = words
         self.address = f"127.0.0.1:{self.port}"
 
@@ -32,19 +36,47 @@ class Process(Server):
 class Deployment(contextlib.ExitStack):
     """Stops its processes at the end of a `with` statement."""
 
+    def __init__(self) -> None:
+        super().__init__()
+        self.processes: list[Process] = []
+
     def launch(self, *words: object) -> Process:
         process = Process(Path(self.enter_context(tempfile.TemporaryDirectory(prefix="sluice-mongodb-"))), words)
         self.callback(process.stop)
+        self.processes.append(process)
         process.start()
         return process
 
     def replica_set(self, name: str, size: int, *options: str) -> list[Process]:
-        members = [self.launch(PROGRAMS / "mongod", "--dbpath=.", f"--replSet={name}", "--wiredTigerCacheSizeGB=1", "--oplogSize=2000",
+        members = [self.launch(PROGRAMS / "mongod", "--dbpath=data", f"--replSet={name}", "--wiredTigerCacheSizeGB=1", "--oplogSize=2000",
                                "--setParameter=periodicNoopIntervalSecs=1", *options) for _ in range(size)]
         members[0].admin("replSetInitiate", {"_id": name, "members": [{"_id": n, "host": each.address} for n, each in enumerate(members)],
                                              "settings": {"electionTimeoutMillis": 5000, "heartbeatIntervalMillis": 500}})
         primary_of(members)
         return members
+
+
+class Backup:
+    """The files of running servers at one moment, as in a snapshot of their volumes."""
+
+    def __init__(self, servers: Sequence[Server]) -> None:
+        self.servers = servers
+        pids = [each.process.pid for each in servers if each.process]
+        for pid in pids:
+            os.kill(pid, signal.SIGSTOP)
+            os.waitid(os.P_PID, pid, os.WSTOPPED)
+        for each in servers:
+            shutil.copytree(each.directory / "data", each.directory / "backup", ignore=shutil.ignore_patterns("WiredTigerPreplog.*"))
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
+
+    def restore(self) -> None:
+        for each in self.servers:
+            each.stop()
+            shutil.rmtree(each.directory / "data")
+            (each.directory / "backup").rename(each.directory / "data")
+        for each in self.servers:
+            each.start()
 
 
 def primary_of(members: Sequence[Process]) -> Process:
@@ -55,13 +87,11 @@ def primary_of(members: Sequence[Process]) -> Process:
     return wait_for(found, "a primary", seconds=300, interval=0.2, tolerate=(PyMongoError,))
 
 
-@contextlib.contextmanager
-def sharded_cluster() -> Iterator[Process]:
-    """Yields the router of the shards `a` and `b`."""
-    with Deployment() as deployment:
-        (config,) = deployment.replica_set("settings", 1, "--configsvr")
-        router = deployment.launch(PROGRAMS / "mongos", f"--configdb=settings/{config.address}")
-        for name in "ab":
-            (shard,) = deployment.replica_set(name, 1, "--shardsvr")
-            router.admin("addShard", f"{name}/{shard.address}", name=name)
-        yield router
+def sharded_cluster(deployment: Deployment) -> Process:
+    """Returns the router of the shards `a` and `b`."""
+    (config,) = deployment.replica_set("settings", 1, "--configsvr")
+    router = deployment.launch(PROGRAMS / "mongos", f"--configdb=settings/{config.address}")
+    for name in "ab":
+        (shard,) = deployment.replica_set(name, 1, "--shardsvr")
+        router.admin("addShard", f"{name}/{shard.address}", name=name)
+    return router

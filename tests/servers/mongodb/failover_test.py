@@ -143,7 +143,7 @@ class LaggingSecondary(MirrorCase):
 
 class Sharded(Workload):
     def test_documents_and_chunks_move_between_shards(self):
-        router = self.enterContext(sharded_cluster())
+        router = sharded_cluster(self.enterContext(Deployment()))
         self.connect(f"mongodb://{router.address}/shop")
         router.admin("enableSharding", "shop", primaryShard="a")
         router.admin("shardCollection", "shop.orders", key={"_id": "hashed"})

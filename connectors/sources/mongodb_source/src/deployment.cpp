@@ -14,15 +14,6 @@ void append_image(const Bson& options, const char* name, Image image) {
   if (image != Image::kOff) bson_append_utf8(options.get(), name, -1, kServerNames.at(static_cast<std::size_t>(image)), -1);
 }
 
-// An empty name stands for the whole database.
-Bson aggregate(const std::string& collection, const std::vector<Bson>& stages) {
-  const Bson array;
-  for (std::size_t i = 0; i < stages.size(); ++i) bson_append_document(array.get(), std::to_string(i).c_str(), -1, stages[i].get());
-  Bson request(collection.empty() ? BCON_NEW("aggregate", BCON_INT32(1)) : BCON_NEW("aggregate", BCON_UTF8(collection.c_str())));
-  BCON_APPEND(request.get(), "pipeline", BCON_ARRAY(array.get()), "cursor", "{", "batchSize", BCON_INT32(0), "}");
-  return request;
-}
-
 }  // namespace
 
 std::int64_t Deployment::time() {
@@ -70,13 +61,12 @@ bool Deployment::has_documents(const Collection& collection) {
 Cursor Deployment::watch(const std::string& token) {
   // Unlike resumeAfter, startAfter also continues after the event that invalidates a stream.
   const Bson options = token.empty() ? Bson() : BsonValue(token).wrapped("startAfter");
-  if (settings_.database.empty()) bson_append_bool(options.get(), "allChangesForCluster", -1, true);
   append_image(options, "fullDocument", settings_.full_document);
   append_image(options, "fullDocumentBeforeChange", settings_.pre_image);
   std::vector<Bson> stages = settings_.stages();
   if (settings_.is_debezium()) stages.insert(stages.begin(), filter_.match_stage());
-  stages.insert(stages.begin(), BsonValue(options).wrapped("$changeStream"));
-  return {*session_, settings_.database.empty() ? "admin" : settings_.database, aggregate(settings_.collection, stages)};
+  return {*session_, settings_.database.empty() ? "admin" : settings_.database,
+          change_stream_request(settings_.database, settings_.collection, options, std::move(stages))};
 }
 
 Cursor Deployment::copy(const Position& position) {
@@ -96,12 +86,8 @@ Cursor Deployment::copy(const Position& position) {
     if (!settings_.is_debezium() || !BsonValue(stage)["$match"].exists()) stages.push_back(std::move(stage));
   }
 
-  // A majority read has no write that a failover could undo. Without the time, it could miss a write that precedes the token.
-  const Bson concern(BCON_NEW("level", "majority"));
-  bson_append_timestamp(concern.get(), "afterClusterTime", -1, seconds_of(position.copy_time),
-                        static_cast<std::uint32_t>(position.copy_time));
-  Bson request = aggregate(collection.name, stages);
-  bson_append_document(request.get(), "readConcern", -1, concern.get());
+  Bson request = aggregate_request(collection.name, stages);
+  read_majority_after(request, position.copy_time);  // without the time, it could miss a write that precedes the token
   return {*session_, collection.schema, std::move(request)};
 }
 

@@ -10,8 +10,12 @@ namespace sluice::mongodb_source {
 class Deployment {
  public:
   Deployment(const Settings& settings, const Context& context)
-      : settings_(settings), filter_(settings.debezium), session_(new Session(settings, context)) {}
+      : settings_(settings),
+        filter_(settings.debezium),
+        session_(new Session(settings, context)),
+        history_(*session_, context, settings.database, settings.collection) {}
 
+  [[nodiscard]] History& history() { return history_; }
   // The cluster time of the server's latest write.
   [[nodiscard]] std::int64_t time();
   // The captured collections. Views and time series have no change events, and are left out.
@@ -31,6 +35,7 @@ class Deployment {
   const Settings& settings_;
   CollectionFilter filter_;
   std::unique_ptr<Session, mongodb::Destroy<Session::retire>> session_;
+  History history_;
 };
 
 }  // namespace sluice::mongodb_source

@@ -49,6 +49,7 @@ class MongodbSource final : public Source {
 
   // Connects if necessary, and disconnects if `work` fails.
   void with_server(const std::function<void()>& work);
+  void connect();
   void start();
   void read();
   void read_copy();
@@ -56,6 +57,7 @@ class MongodbSource final : public Source {
   [[nodiscard]] bool queue_heartbeat();
   void queue_records(const BsonValue& event, bool ends_copy = false);
   void queue(Advance advance) { steps_.push_back({.advance = std::move(advance)}); }
+  void queue_landmark(Landmark landmark);
   void queue_copies(const std::vector<debezium::Signal>& signals);
   [[nodiscard]] std::vector<debezium::Signal> signals_in(const BsonValue& event) const;
 

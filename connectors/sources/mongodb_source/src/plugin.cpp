@@ -15,7 +15,7 @@ constexpr sluice::Code kMongodbSourceCodes[] = {
      "A change event exceeds MongoDB's 16 MiB, or a row exceeds `max_record_bytes` and the sink cannot join its parts."},
     {"mongodb.no_collection", sluice::CodeKind::kRetry, "A mirror selects no collection, or names one that the database lacks."},
     {"mongodb.position_lost", sluice::CodeKind::kInvalidInput,
-     "The change stream cannot continue from the stored position, usually because the oplog has dropped it."},
+     "The change stream cannot continue from the stored position, because the oplog has dropped it or the server was restored."},
     {"mongodb.setup", sluice::CodeKind::kRetry, "None of the selected collections can be read. The message gives the reason."},
     {"mongodb.snapshot", sluice::CodeKind::kRetry, "A collection cannot be read to its end. The other collections are copied."},
     {"mongodb.state", sluice::CodeKind::kGiveUp, "The stored state belongs to another envelope or mode. Run `sluice state reset`."},

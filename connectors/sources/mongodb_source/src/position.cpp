@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "position.hpp"
 
-#include <fmt/format.h>
-
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/json_writer.hpp>
@@ -27,7 +25,8 @@ Position Position::decode(std::string_view state) {
                     .token = base64_decode(root["token"].text()).value_or(""),
                     .copied_id = base64_decode(root["copied_id"].text()).value_or(""),
                     .copy_time = root["copy_time"].as_int64().value_or(0),
-                    .signal_cursor = std::string(root["signal_cursor"].text())};
+                    .signal_cursor = std::string(root["signal_cursor"].text()),
+                    .landmark = Landmark::read(root["landmark"])};
   if (!BsonValue(position.token)["_data"].exists()) throw unreadable();
   for (const JsonValue copy : root["copies"]) {
     position.copies.push_back({{std::string(copy["db"].text()), std::string(copy["coll"].text())},
@@ -50,6 +49,7 @@ std::string Position::encode() const {
   }
   json.end_array().key("copied_id").string(base64_encode(copied_id)).key("copy_time").number(copy_time);
   if (!signal_cursor.empty()) json.key("signal_cursor").string(signal_cursor);
+  landmark.write(json.key("landmark"));
   json.end_object();
   return out;
 }
@@ -75,11 +75,6 @@ void Position::drop_excluded_copies(const Settings& settings) {
   };
   if (!copies.empty() && is_excluded(copies.front())) copied_id.clear();
   std::erase_if(copies, is_excluded);
-}
-
-// A token's text starts with a type byte and its cluster time, in hexadecimal.
-bool Position::has_reached(std::int64_t time) const {
-  return BsonValue(token)["_data"].text() >= fmt::format("82{:016X}", static_cast<std::uint64_t>(time));
 }
 
 }  // namespace sluice::mongodb_source

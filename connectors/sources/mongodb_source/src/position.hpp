@@ -5,6 +5,7 @@
 #include <string>
 
 #include "collection_filter.hpp"
+#include "history.hpp"
 
 namespace sluice::mongodb_source {
 
@@ -22,6 +23,7 @@ struct Position {
   std::string copied_id{};     // BSON of {_id: ...} for the last emitted document of the first copy; empty at its start
   std::int64_t copy_time = 0;  // the copies must see every write up to this cluster time
   std::string signal_cursor{};
+  Landmark landmark{};
 
   // Throws FatalError.
   [[nodiscard]] static Position decode(std::string_view state);
@@ -32,7 +34,7 @@ struct Position {
   // Removes the copies of collections that the settings no longer select.
   void drop_excluded_copies(const Settings& settings);
   // Whether `token` is at or after a cluster time.
-  [[nodiscard]] bool has_reached(std::int64_t time) const;
+  [[nodiscard]] bool has_reached(std::int64_t time) const { return time_of_token(token) >= time; }
 };
 
 }  // namespace sluice::mongodb_source

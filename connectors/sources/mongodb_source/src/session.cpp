@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
 #include <mutex>
 #include <utility>
 
@@ -20,6 +21,44 @@ constexpr std::uint32_t kObjectTooLarge = 10334;
 constexpr std::uint32_t kNotReplicated = 40573;
 
 }  // namespace
+
+void throw_server_behind() {
+  throw ConnectorError("mongodb.connection", "the server has not reached the source's position yet");
+}
+
+// A token's text starts with a type byte and its cluster time, in hexadecimal.
+std::int64_t time_of_token(std::string_view token) {
+  constexpr std::size_t kTypeDigits = 2;
+  constexpr std::size_t kTimeDigits = 16;
+  const std::string_view text = BsonValue(token)["_data"].text();
+  std::int64_t time = 0;
+  if (text.size() >= kTypeDigits + kTimeDigits) std::from_chars(&text[kTypeDigits], &text[kTypeDigits] + kTimeDigits, time, 16);
+  return time;
+}
+
+void append_cluster_time(const Bson& document, const char* name, std::int64_t time) {
+  bson_append_timestamp(document.get(), name, -1, seconds_of(time), static_cast<std::uint32_t>(time));
+}
+
+void read_majority_after(const Bson& request, std::int64_t time) {
+  const Bson concern(BCON_NEW("level", "majority"));
+  append_cluster_time(concern, "afterClusterTime", time);
+  bson_append_document(request.get(), "readConcern", -1, concern.get());
+}
+
+Bson aggregate_request(const std::string& collection, const std::vector<Bson>& stages) {
+  const Bson array;
+  for (std::size_t i = 0; i < stages.size(); ++i) bson_append_document(array.get(), std::to_string(i).c_str(), -1, stages[i].get());
+  Bson request(collection.empty() ? BCON_NEW("aggregate", BCON_INT32(1)) : BCON_NEW("aggregate", BCON_UTF8(collection.c_str())));
+  BCON_APPEND(request.get(), "pipeline", BCON_ARRAY(array.get()), "cursor", "{", "batchSize", BCON_INT32(0), "}");
+  return request;
+}
+
+Bson change_stream_request(const std::string& database, const std::string& collection, const Bson& options, std::vector<Bson> stages) {
+  if (database.empty()) bson_append_bool(options.get(), "allChangesForCluster", -1, true);
+  stages.insert(stages.begin(), BsonValue(options).wrapped("$changeStream"));
+  return aggregate_request(collection, stages);
+}
 
 // A mirror keeps its list of tables through a new `position_name`, so it still reports the collections that were dropped meanwhile.
 std::string restart_hint(const Settings& settings, const Context& context) {
@@ -103,8 +142,8 @@ void Session::throw_error() const {
       throw ConnectorError("mongodb.server", "the server is standalone, but change streams need a replica set",
                            {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});
     case kChangeStreamHistoryLost:
-      throw FatalError("mongodb.position_lost", "the oplog no longer has the changes after the stored position: " + text,
-                       {.hint = "Enlarge the oplog. " + restart_hint_});
+      throw HistoryLost("mongodb.position_lost", "the oplog no longer has the changes after the stored position: " + text,
+                        {.hint = "Enlarge the oplog. " + restart_hint_});
     case kInvalidResumeToken:
     case kChangeStreamFatalError:
       throw FatalError(

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/cdc/one_time_state.hpp"
@@ -34,21 +33,12 @@ CaptureState starting_state(const Settings& settings, const Context& context, co
   state.position_name = settings.position_name;
   state.database = database;
   state.token.clear();
+  state.landmark = {};
   state.reading.clear();
   state.edit_tables([](CaptureState::Tables& tables) {
     for (auto& [name, table] : tables) table.phase = CaptureState::Table::Phase::kIncomplete;
   });
   return state;
-}
-
-// A token's text starts with a type byte and its cluster time, in hexadecimal.
-std::int64_t time_of_token(const std::string& token) {
-  constexpr std::size_t kTypeDigits = 2;
-  constexpr std::size_t kTimeDigits = 16;
-  const std::string_view text = BsonValue(token)["_data"].text();
-  std::int64_t time = 0;
-  if (text.size() >= kTypeDigits + kTimeDigits) std::from_chars(&text[kTypeDigits], &text[kTypeDigits] + kTimeDigits, time, 16);
-  return time;
 }
 
 // A server before MongoDB 6.0 gives only the second.
@@ -90,17 +80,23 @@ void Capture::with_server(const std::function<void()>& work) {
 // The token precedes the list of collections and the snapshots, so the stream has every change that they miss.
 void Capture::connect() {
   database_.emplace(settings_, context_);
-  const std::string token = events_.state().token;
+  const std::optional<std::string> loss = database_->history().find_loss(events_.state().landmark);
+  const std::string token = loss ? "" : events_.state().token;
   stream_.emplace(database_->watch(token));
   // A snapshot from a lagging secondary would undo changes that have been sent.
   std::int64_t needed = events_.state().through;
   for (const auto& [name, table] : events_.state().tables()) needed = std::max(needed, table.since);
-  if (!token.empty() && database_->catch_up() < needed)
-    throw ConnectorError("mongodb.connection", "the server has not reached the source's position yet");
-  if (started_at_ == 0) {
+  if (!events_.state().token.empty() && database_->catch_up() < needed) throw_server_behind();
+  if (started_at_ == 0 || loss) {
     const std::string start = token.empty() ? stream_->resume_token() : token;
+    Landmark landmark = database_->history().establish(loss ? Landmark() : events_.state().landmark);
     awaited_ = started_at_ = database_->catch_up();
-    events_.start(start);
+    if (loss) {
+      context_.log(LogLevel::kWarn, *loss + "; every collection is read again");
+      const CaptureState before = events_.state();
+      for (const auto& [name, table] : before.tables()) events_.invalidate(name);
+    }
+    events_.start(start, std::move(landmark));
   }
   list_collections();
 }
@@ -188,6 +184,8 @@ void Capture::read_changes(Duration wait, std::uint32_t events_max) {
   if (!stream_) stream_.emplace(database_->watch(events_.state().token));
   const bool is_new = stream_->is_unread();
   const std::vector<BsonValue> events = stream_->next(wait, static_cast<std::int32_t>(std::min(events_max, kBatchEventsMax)));
+  if (!events.empty())
+    events_.set_landmark(database_->history().follow(events_.state().landmark, events.back(), /*trusts_wall_time=*/true));
   for (const BsonValue& event : events) take_event(event);
   if (!events.empty()) database_->require_time(events.back()["clusterTime"].number());
   lag_ms_ = events.empty() ? 0 : std::max<std::int64_t>((context_.wall_us() - wall_us_of(events.back())) / 1000, 1);

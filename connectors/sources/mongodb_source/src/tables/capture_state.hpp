@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include "history.hpp"
+
 namespace sluice::mongodb_source {
 
 // The stored state of a Capture. Copies share the list of tables.
@@ -37,6 +39,7 @@ struct CaptureState {
   std::string reading = {};  // the collection whose snapshot is running
   std::string cursor = {};   // its last sent key
   std::uint64_t rows = 0;    // sent of it
+  Landmark landmark = {};
 
   // These two are not stored.
   std::int64_t through = 0;   // every change up to this cluster time has been sent

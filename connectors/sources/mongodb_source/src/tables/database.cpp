@@ -20,10 +20,6 @@ constexpr std::size_t kChunkBytes = 2U << 20U;
 // An event must stay below 16 MiB, and its row below the limit of a record.
 constexpr std::int32_t kEventDocumentBytesMax = 512 << 10;
 
-void append_cluster_time(const Bson& document, const char* name, std::int64_t time) {
-  bson_append_timestamp(document.get(), name, -1, seconds_of(time), static_cast<std::uint32_t>(time));
-}
-
 std::string required_id(const std::string& key) {
   std::optional<std::string> id = mongodb::id_of_key(key);
   if (!id) throw RecordError("mongodb.action", fmt::format("{:?} is not the key of a document", key));
@@ -33,7 +29,10 @@ std::string required_id(const std::string& key) {
 }  // namespace
 
 Database::Database(const Settings& settings, const Context& context)
-    : settings_(settings), name_(mirrored_database(settings)), session_(new Session(settings, context)) {}
+    : settings_(settings),
+      name_(mirrored_database(settings)),
+      session_(new Session(settings, context)),
+      history_(*session_, context, name_, settings.collection) {}
 
 std::int64_t Database::catch_up() {
   require_time(session_->time());
@@ -94,14 +93,10 @@ std::uint64_t Database::estimated_documents(const std::string& collection) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(BsonValue(reply)["n"].number(), 0));
 }
 
-// A majority read has no write that a failover could undo.
 Bson Database::find_request(const std::string& collection, const Bson& filter, std::size_t batch_size) const {
   Bson request(BCON_NEW("find", BCON_UTF8(collection.c_str()), "filter", BCON_DOCUMENT(filter.get()), "batchSize",
                         BCON_INT64(static_cast<std::int64_t>(batch_size))));
-  if (time_ == 0) return request;
-  const Bson concern(BCON_NEW("level", "majority"));
-  append_cluster_time(concern, "afterClusterTime", time_);
-  bson_append_document(request.get(), "readConcern", -1, concern.get());
+  if (time_ != 0) read_majority_after(request, time_);
   return request;
 }
 
@@ -142,11 +137,9 @@ Cursor Database::watch(const std::string& token) {
   const Bson fields(BCON_NEW("fullDocument", "{", "$cond", "[", BCON_DOCUMENT(is_small.get()), "$fullDocument", "$$REMOVE", "]", "}"));
   for (const char* name : {"operationType", "ns", "to", "clusterTime", "wallTime", "documentKey"})
     bson_append_bool(fields.get(), name, -1, true);
-  const std::string& collection = settings_.collection;
-  Bson request(collection.empty() ? BCON_NEW("aggregate", BCON_INT32(1)) : BCON_NEW("aggregate", BCON_UTF8(collection.c_str())));
-  BCON_APPEND(request.get(), "pipeline", "[", "{", "$changeStream", BCON_DOCUMENT(options.get()), "}", "{", "$project",
-              BCON_DOCUMENT(fields.get()), "}", "]", "cursor", "{", "batchSize", BCON_INT32(0), "}");
-  return {*session_, name_, std::move(request)};
+  std::vector<Bson> stages;
+  stages.push_back(BsonValue(fields).wrapped("$project"));
+  return {*session_, name_, change_stream_request(name_, settings_.collection, options, std::move(stages))};
 }
 
 }  // namespace sluice::mongodb_source

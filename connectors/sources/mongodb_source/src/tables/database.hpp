@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "connectors/lib/cdc/status_board.hpp"
-#include "session.hpp"
+#include "history.hpp"
 
 namespace sluice::mongodb_source {
 
@@ -25,6 +25,7 @@ class Database {
   Database(const Settings& settings, const Context& context);
 
   [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] History& history() { return history_; }
   // Returns the cluster time of the server's latest write, and makes later reads see it.
   std::int64_t catch_up();
   // Makes later reads see every write up to this cluster time.
@@ -54,6 +55,7 @@ class Database {
   const Settings& settings_;
   const std::string name_;
   std::unique_ptr<Session, mongodb::Destroy<Session::retire>> session_;
+  History history_;
   std::int64_t time_ = 0;
   Bson page_;  // the reply of read()
   std::size_t chunk_documents_ = 0;

@@ -47,11 +47,18 @@ void TableEvents::renew_position() {
   outbox_.barrier();
 }
 
-void TableEvents::start(std::string token) {
+void TableEvents::start(std::string token, Landmark landmark) {
+  state_.landmark = std::move(landmark);
   state_.token = std::move(token);
   renew_position();
   // A repeated row may have changed since. A sink that has put off building its key builds it at any marker, and then replaces such rows.
   if (!state_.reading.empty()) mark(state_.reading, cdc::Marker::Kind::kSchema);
+}
+
+void TableEvents::set_landmark(Landmark landmark) {
+  if (landmark == state_.landmark) return;
+  state_.landmark = std::move(landmark);
+  checkpoint();
 }
 
 void TableEvents::advance(std::string token, std::int64_t through, std::uint64_t repairs) {

@@ -31,8 +31,10 @@ class TableEvents {
   void begin_poll(const PollRequest& request, bool takes_blocks) { emitter_.begin_poll(request, takes_blocks); }
   void settle(BatchResult result);
 
-  // Call it once, before any event. `token` is the start of the change stream.
-  void start(std::string token);
+  // Call it before any event, and again to abandon the change stream. `token` is the stream's start.
+  void start(std::string token, Landmark landmark);
+  // Stores the landmark before the events that follow.
+  void set_landmark(Landmark landmark);
   // The change stream has been read up to `token`. Only checkpoint() stores that.
   void advance(std::string token, std::int64_t through, std::uint64_t repairs);
   void checkpoint();
