@@ -142,8 +142,8 @@ values::Fit DescribedRows::append_value(const std::string& index, const Column& 
   values::append_json(value_, values::JsonStyle::kNative, has_members ? whole : out);
   if (!has_members) return fit;
   // A database's JSON column gets the mapping that it has in a mirror.
-  const bool prefers_text = maps_nested_text_ && !is_source_table(table);
-  return std::max(fit, fit_members(typed_, index, column.stored.name, json_.parse(whole), prefers_text, out));
+  const StringMembers strings = maps_nested_text_ && !is_source_table(table) ? StringMembers::kText : StringMembers::kKeyword;
+  return std::max(fit, fit_members(typed_, index, column.stored.name, json_.parse(whole), strings, out));
 }
 
 // Even rounding is a warning if the column has outgrown its field, because 9.5 in a `long` gives wrong answers.

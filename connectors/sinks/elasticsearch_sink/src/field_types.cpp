@@ -6,6 +6,8 @@
 
 #include <sluice/json_writer.hpp>
 #include <sluice/values/addresses.hpp>
+#include <sluice/values/inference.hpp>
+#include <sluice/values/numbers.hpp>
 #include <sluice/values/times.hpp>
 
 #include "dynamic_templates.hpp"
@@ -26,6 +28,9 @@ struct FieldType {
 // A term has at most 32,766 bytes, and a character up to 4.
 constexpr int kKeywordLimit = 8191;
 constexpr std::string_view kKeywordSubfield = R"({"keyword":{"type":"keyword","ignore_above":8191}})";
+constexpr std::string_view kNumberSubfields =
+    R"({"keyword":{"type":"keyword","ignore_above":8191},"number":{"type":"double","ignore_malformed":true}})";
+constexpr std::string_view kStringSubfields = R"({"keyword":{"type":"keyword","ignore_above":8191},"text":{"type":"text"}})";
 // `date` indexes milliseconds, and `date_nanos` only the years 1970 to 2262.
 constexpr std::string_view kNanosSubfield = R"({"nanos":{"type":"date_nanos","ignore_malformed":true}})";
 
@@ -123,12 +128,14 @@ values::Storage storage_as(TypeKind kind, const Type& type) {
 }
 
 // `label` may be empty.
-std::string leaf_mapping(std::string_view type, std::string_view label, bool limits_length, std::string_view subfields = {}) {
+std::string leaf_mapping(std::string_view type, std::string_view label, bool limits_length, std::string_view subfields = {},
+                         bool skips_malformed = false) {
   std::string mapping;
   JsonWriter json(mapping);
   json.begin_object().key("type").string(type);
   if (!label.empty()) json.key("meta").begin_object().key("sluice_type").string(label).end_object();
   if (limits_length) json.key("ignore_above").number(kKeywordLimit);
+  if (skips_malformed) json.key("ignore_malformed").boolean(true);
   if (!subfields.empty()) json.key("fields").raw(subfields);
   json.end_object();
   return mapping;
@@ -138,7 +145,7 @@ std::string json_object_mapping() {
   std::string mapping;
   JsonWriter json(mapping);
   json.begin_object().key("dynamic").boolean(false).key("properties").begin_object();
-  json.key(kJsonMark).raw(member_mapping("boolean")).end_object().end_object();
+  json.key(kJsonMark).raw(leaf_mapping("boolean", "member", /*limits_length=*/false)).end_object().end_object();
   return mapping;
 }
 
@@ -203,9 +210,22 @@ bool has_json_members(JsonValue field) {
   return found;
 }
 
-std::string member_mapping(std::string_view type) {
-  if (type == "object") return R"({"type":"object"})";
-  return leaf_mapping(type, "member", type == "keyword", type == "text" ? kKeywordSubfield : "");
+MemberMapping member_mapping(std::string_view type, StringMembers strings, std::string_view first) {
+  constexpr std::size_t kDateSize = 10;
+  const auto leaf = [](std::string_view leaf_type, std::string_view subfields, int fields, bool skips_malformed = false) {
+    return MemberMapping{.json = leaf_mapping(leaf_type, "member", leaf_type == "keyword", subfields, skips_malformed), .fields = fields};
+  };
+  if (type == "object") return {.json = R"({"type":"object"})"};
+  if (type != "keyword" || strings == StringMembers::kKeyword) return leaf(type, "", 1);
+  if (strings == StringMembers::kByValue) {
+    if (values::kind_of_time(first) == TypeKind::kTimestampTz && first[kDateSize] == 'T')
+      return leaf("date", kStringSubfields, 3, /*skips_malformed=*/true);
+    const auto number = values::split_number(first, values::NumberSyntax::kJson);
+    if (values::is_non_finite(first) || (number && number->written_scale > 0))
+      return leaf("double", kStringSubfields, 3, /*skips_malformed=*/true);
+    if (number) return leaf("text", kNumberSubfields, 3);
+  }
+  return leaf("text", kKeywordSubfield, 2);
 }
 
 bool is_outdated_field(JsonValue field, const Type& type) {

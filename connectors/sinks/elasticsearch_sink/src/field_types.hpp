@@ -24,6 +24,20 @@ namespace sluice::elasticsearch_sink {
 
 using documents::find_field;
 
+// How a new string member of a JSON value is mapped.
+enum class StringMembers : std::uint8_t {
+  kKeyword,
+  kText,
+  // For a collection, whose decimals and dates are strings. A member whose first value has such a form is sorted by value, and keeps
+  // every string in NAME.keyword and NAME.text. Digits without a fraction are more often a code, so their value is in NAME.number.
+  kByValue,
+};
+
+struct MemberMapping {
+  std::string json;
+  int fields = 1;  // with the subfields
+};
+
 // The type inside any lists, which have no mapping of their own.
 [[nodiscard]] const Type& item_type(const Type& type);
 // True if the sink has chosen the mapping.
@@ -32,8 +46,8 @@ using documents::find_field;
 [[nodiscard]] bool is_json_object(JsonValue field);
 // True if the field is such an object or has one inside.
 [[nodiscard]] bool has_json_members(JsonValue field);
-// `type` is the server's.
-[[nodiscard]] std::string member_mapping(std::string_view type);
+// The mapping of a new member of a JSON value. `type` is the server's, and `first` is the first value of a string.
+[[nodiscard]] MemberMapping member_mapping(std::string_view type, StringMembers strings, std::string_view first);
 // True if the sink has chosen the mapping for another type.
 [[nodiscard]] bool is_outdated_field(JsonValue field, const Type& type);
 // Nothing if the values are sent as they arrive, because the type is unknown or the owner has chosen another.

@@ -103,7 +103,7 @@ class IndexTarget final : public mirror::TableTarget {
   Indexes indexes_{cluster_, api_, documents_};
   StateIndex state_{settings_, context_, cluster_};
   TypedIndexes typed_{cluster_, settings_.unsigned_integers};
-  JsonMembers members_{typed_, context_};
+  JsonMembers members_{typed_, context_, settings_.nested_text};
   EventForm event_form_;
   BulkBody body_;
   std::map<std::string, Merges> merges_;                               // by index

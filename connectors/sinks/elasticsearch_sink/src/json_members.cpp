@@ -4,12 +4,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <limits>
 #include <map>
 
 #include <sluice/json_writer.hpp>
 #include <sluice/values/numbers.hpp>
 
-#include "field_types.hpp"
+#include "field_names.hpp"
 #include "field_values.hpp"
 #include "json_object.hpp"
 
@@ -61,10 +62,21 @@ std::string_view mapped_type(JsonValue field) {
   return field["type"].exists() ? field["type"].text() : "object";
 }
 
+// The server reads such a string as a double.
+bool is_decimal_text(std::string_view text) {
+  const auto number = values::split_number(text, values::NumberSyntax::kJson);
+  return number && number->whole_digits() <= std::numeric_limits<double>::max_exponent10;
+}
+
+bool is_collection(std::span<const TableColumn> columns) {
+  static const std::optional<std::string> key = stored_field_name("_id", /*is_whole_key=*/false);
+  return std::ranges::any_of(columns, [](const TableColumn& column) { return column.key && column.name == key; });
+}
+
 // One pass over a value, which plans at most `room` new fields.
 class MemberWalk {
  public:
-  MemberWalk(FieldCount room, bool maps_text) : room_(room), maps_text_(maps_text) {}
+  MemberWalk(FieldCount room, StringMembers strings) : room_(room), strings_(strings) {}
 
   // `is_member` is false until the walk enters JSON, which may be part of a struct.
   void write(JsonValue value, JsonValue field, const std::string& path, bool is_member, JsonWriter& json) {
@@ -74,7 +86,7 @@ class MemberWalk {
       json.end_array();
     } else if (value.is_null() || (is_member ? mapped_type(field) != "object" && !is_own_field(field) : !has_json_members(field))) {
       json.value(value);
-    } else if (is_member && !claim(field, path, member_type(value.kind()))) {
+    } else if (is_member && !claim(field, path, member_type(value.kind()), value.text())) {
       fit = Fit::kReplaced;
       json.null();
     } else if (value.kind() == JsonKind::kObject) {
@@ -92,7 +104,7 @@ class MemberWalk {
     if (added_.empty()) return out;
     JsonWriter json(out);
     json.begin_object();
-    for (const auto& [path, type] : added_) json.key(path).raw(member_mapping(is_text(type) ? "text" : type));
+    for (const auto& [path, member] : added_) json.key(path).raw(member.mapping);
     json.end_object();
     return out;
   }
@@ -102,20 +114,28 @@ class MemberWalk {
   bool lacks_room = false;
 
  private:
-  [[nodiscard]] bool is_text(std::string_view type) const { return maps_text_ && type == "keyword"; }
+  struct Added {
+    std::string_view type;
+    std::string mapping;
+  };
 
-  [[nodiscard]] bool claim(JsonValue field, const std::string& path, std::string_view type) {
+  [[nodiscard]] bool takes_string(JsonValue field, std::string_view value) const {
+    return mapped_type(field) == "text" || field["fields"]["keyword"].exists() ||
+           (strings_ == StringMembers::kByValue && mapped_type(field) == "double" && is_decimal_text(value));
+  }
+
+  [[nodiscard]] bool claim(JsonValue field, const std::string& path, std::string_view type, std::string_view value = {}) {
     constexpr int kDotsMax = 18;  // index.mapping.depth.limit is 20
-    if (field.exists()) return type == mapped_type(field) || (type == "keyword" && mapped_type(field) == "text");
-    if (const auto found = added_.find(path); found != added_.end()) return found->second == type;
+    if (field.exists()) return type == mapped_type(field) || (type == "keyword" && takes_string(field, value));
+    if (const auto found = added_.find(path); found != added_.end()) return found->second.type == type;
     if (std::ranges::count(path, '.') > kDotsMax) return false;
-    const std::int64_t fields = is_text(type) ? 2 : 1;
-    if (room_.members < 1 || room_.fields < fields) {
+    MemberMapping mapping = room_.members < 1 ? MemberMapping() : member_mapping(type, strings_, value);
+    if (room_.members < 1 || room_.fields < mapping.fields) {
       lacks_room = true;
       return false;
     }
-    room_ = {.members = room_.members - 1, .fields = room_.fields - fields};
-    added_.emplace(path, type);
+    room_ = {.members = room_.members - 1, .fields = room_.fields - mapping.fields};
+    added_.emplace(path, Added{.type = type, .mapping = std::move(mapping.json)});
     return true;
   }
 
@@ -139,8 +159,8 @@ class MemberWalk {
   }
 
   FieldCount room_;
-  bool maps_text_;
-  std::map<std::string, std::string_view> added_;  // types by path
+  StringMembers strings_;
+  std::map<std::string, Added> added_;  // by path
 };
 
 // True if `stored` is `whole`, apart from members that are null or missing.
@@ -182,10 +202,10 @@ JsonValue original_field(JsonValue original, TypeKind kind, JsonDocument& docume
 
 }  // namespace
 
-Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, bool prefers_text,
+Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, StringMembers strings,
                 std::string& out) {
-  const auto walk_with = [&](FieldCount room, bool maps_text = false) {
-    MemberWalk walk(room, maps_text);
+  const auto walk_with = [&](FieldCount room, bool has_keywords = false) {
+    MemberWalk walk(room, has_keywords ? StringMembers::kKeyword : strings);
     JsonWriter json(walk.text);
     walk.write(value, find_field(typed.mapping(index), column), column, /*is_member=*/false, json);
     return walk;
@@ -199,7 +219,7 @@ Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string
     const JsonValue field = find_field(mapping, column);
     const FieldCount room{.members = quarter - count_fields(field).members, .fields = (3 * quarter) - count_fields(mapping).fields};
     const bool has_room = room.members > 0 && room.fields > 0;
-    std::string properties = has_room ? walk_with(room, prefers_text && !has_keyword_member(field)).new_properties() : "";
+    std::string properties = has_room ? walk_with(room, has_keyword_member(field)).new_properties() : "";
     if (properties.empty() || properties == tried) break;
     typed.try_to_map(index, properties);
     tried = std::move(properties);
@@ -211,12 +231,13 @@ Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string
 void JsonMembers::fit(const std::string& index, const std::string& table, std::span<const TableColumn> columns, std::string& source) {
   if (!typed_.has_json(index)) return;
   const JsonValue row = document_.parse(source);
+  const StringMembers strings = maps_text_ && is_collection(columns) ? StringMembers::kByValue : StringMembers::kKeyword;
   FieldChanges changes;
   for (const JsonValue field : row) {
     if (field.kind() != JsonKind::kObject && field.kind() != JsonKind::kArray) continue;
     const std::string name(field.key());
     std::string json;
-    const Fit fit = fit_members(typed_, index, name, field, /*prefers_text=*/false, json);
+    const Fit fit = fit_members(typed_, index, name, field, strings, json);
     if (fit == Fit::kExact) continue;
     changes[name] = std::move(json);
     const TableColumn kept{.name = values::original_column(name)};

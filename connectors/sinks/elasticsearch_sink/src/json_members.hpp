@@ -15,19 +15,21 @@
 
 #include <sluice/values/misfit_report.hpp>
 
+#include "field_types.hpp"
 #include "typed_indexes.hpp"
 
 namespace sluice::elasticsearch_sink {
 
-// Maps the new members of a column's value, and appends the value without those that do not fit. With `prefers_text`, a new
-// string is text with a keyword subfield, unless the column has keywords already.
+// Maps the new members of a column's value, and appends the value without those that do not fit. In a column that has keywords
+// already, a new string is a keyword too.
 [[nodiscard]] values::Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value,
-                                      bool prefers_text, std::string& out);
+                                      StringMembers strings, std::string& out);
 
 // Does that for the documents of a mirror. Its engine sees only whole values.
 class JsonMembers {
  public:
-  JsonMembers(TypedIndexes& typed, const Context& context) : typed_(typed), misfits_(context) {}
+  // `maps_text` applies only to the documents of a collection.
+  JsonMembers(TypedIndexes& typed, const Context& context, bool maps_text) : typed_(typed), maps_text_(maps_text), misfits_(context) {}
 
   // Adds the originals, and reports them for `table`.
   void fit(const std::string& index, const std::string& table, std::span<const TableColumn> columns, std::string& source);
@@ -36,6 +38,7 @@ class JsonMembers {
 
  private:
   TypedIndexes& typed_;
+  const bool maps_text_;
   values::MisfitReport misfits_;
   JsonDocument document_;
 };

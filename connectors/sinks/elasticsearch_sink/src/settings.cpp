@@ -36,7 +36,8 @@ void Settings::bind(Binding<Settings>& b) {
       "infers the types. Outside a mirror, a field keeps its type when its source column changes.");
   bind_table_key(b, kInferTypes, kInferTypesDescription);
   b.optional("nested_text", &Settings::nested_text, false,
-             "With `infer_types`, map the strings in an event's objects as `text` with `.keyword`, instead of as `keyword`.");
+             "With `infer_types`, map the strings in an event's objects as `text` with `.keyword`, instead of as `keyword`. A mirror of "
+             "MongoDB then also finds words, and sorts decimals and dates by value.");
   bind_table_key(b, kUnsignedIntegers,
                  "With `native_types`, map a new field for MySQL's `BIGINT UNSIGNED` as `unsigned_long` instead of `double`. That needs "
                  "OpenSearch 2.8 or Elasticsearch 7.10.");
