@@ -10,6 +10,7 @@ namespace {
 
 using mongodb::Destroy;
 
+constexpr std::int64_t kImmutableField = 66;
 constexpr std::int64_t kDuplicateKey = 11000;
 // Write errors that a document causes. Others, such as a primary stepping down, arrive in the same list.
 // clang-format off
@@ -103,14 +104,15 @@ bool Client::is_standalone() {
   return !replicated_;
 }
 
-BulkHandle Client::new_bulk(const std::string& collection) {
+BulkHandle Client::new_bulk(const std::string& collection, bool is_ordered) {
   const WriteConcern concern(mongoc_write_concern_copy(mongoc_client_get_write_concern(client_.get())));
   // A standalone MongoDB 8.0 acknowledges w=majority before the journal is flushed, even with journal=true.
   if (mongoc_write_concern_get_wmajority(concern.get()) && is_standalone()) mongoc_write_concern_set_w(concern.get(), 1);
   const std::unique_ptr<mongoc_collection_t, Destroy<mongoc_collection_destroy>> handle(
       mongoc_client_get_collection(client_.get(), database_.c_str(), collection.c_str()));
   mongoc_collection_set_write_concern(handle.get(), concern.get());
-  return {mongoc_collection_create_bulk_operation_with_opts(handle.get(), nullptr), mongoc_bulk_operation_destroy};
+  const Document options(BCON_NEW("ordered", BCON_BOOL(is_ordered)));
+  return {mongoc_collection_create_bulk_operation_with_opts(handle.get(), options.get()), mongoc_bulk_operation_destroy};
 }
 
 std::int64_t Client::updated_documents() const {
@@ -118,24 +120,35 @@ std::int64_t Client::updated_documents() const {
 }
 
 std::optional<Rejection> Client::execute(const BulkHandle& bulk) {
+  std::vector<Rejection> rejections = execute_unordered(bulk);
+  return rejections.empty() ? std::nullopt : std::optional(std::move(rejections.front()));
+}
+
+std::vector<Rejection> Client::execute_unordered(const BulkHandle& bulk) {
   const bool succeeded = run([this, bulk] {
     bson_t reply;
     const bool ok = mongoc_bulk_operation_execute(bulk.get(), &reply, &error_) != 0;
     keep_reply(reply);
     return ok;
   });
-  if (succeeded) return std::nullopt;
+  if (succeeded) return {};
   if (const auto unmet = reply_.child("writeConcernErrors.0")) {
     throw ConnectorError("mongodb.server", "the write concern was not met: " + unmet->text("errmsg"));
   }
   if (error_.domain == MONGOC_ERROR_SERVER && error_.code == kUnauthorized) {
-    return Rejection{.text = fmt::format("{} (error {})", std::string(error_.message), error_.code), .blames_collection = true};
+    return {{.text = fmt::format("{} (error {})", std::string(error_.message), error_.code), .blames_collection = true}};
   }
-  const std::int64_t code = reply_.integer("writeErrors.0.code").value_or(0);
-  if (!is_document_error(code)) throw_error();
-  return Rejection{.index = static_cast<std::size_t>(reply_.integer("writeErrors.0.index").value()),
-                   .duplicate_key = code == kDuplicateKey,
-                   .text = fmt::format("{} (error {})", reply_.text("writeErrors.0.errmsg"), code)};
+  std::vector<Rejection> rejections;
+  for (const Document& error : reply_.children("writeErrors")) {
+    const std::int64_t code = error.integer("code").value_or(0);
+    if (!is_document_error(code)) throw_error();
+    rejections.push_back({.index = static_cast<std::size_t>(error.integer("index").value()),
+                          .duplicate_key = code == kDuplicateKey,
+                          .is_conflict = code == kDuplicateKey || code == kImmutableField,
+                          .text = fmt::format("{} (error {})", error.text("errmsg"), code)});
+  }
+  if (rejections.empty()) throw_error();
+  return rejections;
 }
 
 }  // namespace sluice::mongodb_sink

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "document.hpp"
 #include "settings.hpp"
@@ -27,6 +28,7 @@ inline constexpr std::int64_t kNamespaceExists = 48;
 struct Rejection {
   std::size_t index = 0;
   bool duplicate_key = false;
+  bool is_conflict = false;  // a duplicate key, or an `_id` that a collation equates with another
   std::string text;
   bool blames_collection = false;  // instead of the document: the user may not write to it
 };
@@ -42,9 +44,10 @@ class Client {
   // Like command, but an error of the server is returned as `code` and `errmsg`. The default database is the target.
   [[nodiscard]] Document try_command(Document request, const char* database = nullptr);
   [[nodiscard]] std::optional<Document> find_one(const std::string& collection, const Document& filter);
-  // An ordered bulk write.
-  [[nodiscard]] BulkHandle new_bulk(const std::string& collection);
+  [[nodiscard]] BulkHandle new_bulk(const std::string& collection, bool is_ordered = true);
   [[nodiscard]] std::optional<Rejection> execute(const BulkHandle& bulk);
+  // Returns every rejection. A later command of the write can also fail as a whole, which only updated_documents() shows.
+  [[nodiscard]] std::vector<Rejection> execute_unordered(const BulkHandle& bulk);
   // The documents that the last bulk write matched or upserted.
   [[nodiscard]] std::int64_t updated_documents() const;
   // False after a failure. The driver may then ignore the server for five seconds, which a new client does not.

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
-#include "connectors/lib/mongodb/id_order.hpp"
 #include "copied_documents.hpp"
+#include "definitions.hpp"
 #include "document_json.hpp"
 #include "early_deletes.hpp"
 #include "native_types.hpp"
@@ -20,19 +20,9 @@ using mirror::ColumnChange;
 using mirror::Field;
 using RowKind = mirror::RowOperation::Kind;
 
-constexpr std::int64_t kIllegalOperation = 20;
-constexpr std::int64_t kNamespaceNotFound = 26;
-
 // The ids of the released checkpoints start with a connector key, which has no slash.
 Document state_id(const std::string& key) {
   return single("_id", "mirror/" + key);
-}
-
-// {$in: [the ids]}
-Document any_id_of(std::span<const Document> documents, const char* op = "$in") {
-  Document ids;
-  for (std::size_t i = 0; i < documents.size(); ++i) ids.add_id(std::to_string(i), documents[i]);
-  return Document(BCON_NEW(op, BCON_ARRAY(ids.get())));
 }
 
 void add_column(Document& document, std::string_view name, const Field& field, const DatePaths& dates) {
@@ -114,32 +104,6 @@ Document pipeline_of(const ColumnChange& change) {
 
 }  // namespace
 
-Client& CollectionTarget::client() {
-  context_.throw_if_cancelled();
-  if (!client_ || !client_->is_usable()) client_.emplace(settings_, context_);
-  return *client_;
-}
-
-Document CollectionTarget::run(Document request, std::initializer_list<std::int64_t> tolerated, const char* database) {
-  Document reply = client().try_command(std::move(request), database);
-  const std::int64_t code = reply.integer("code").value_or(0);
-  if (code == 0 || std::ranges::count(tolerated, code) > 0) return reply;
-  std::string text = fmt::format("{} (error {})", reply.text("errmsg"), code);
-  if (is_document_error(code)) reject_record(std::move(text));
-  if (code == kUnauthorized) throw_if_rejected(Rejection{.text = text, .blames_collection = true});
-  if (code == kIllegalOperation || code == kNamespaceExists) throw TransientError("mongodb.server", text);
-  client_.reset();
-  throw ConnectorError("mongodb.server", text);
-}
-
-void CollectionTarget::throw_if_rejected(const std::optional<Rejection>& rejection) const {
-  if (!rejection) return;
-  if (!rejection->blames_collection) reject_record(rejection->text);
-  const ErrorDetail detail{.hint = "Grant the role readWrite."};
-  if (!settings_.collection.empty() && template_.is_constant()) throw ConnectorError("mongodb.server", rejection->text, detail);
-  throw TransientError("mongodb.server", rejection->text, detail);
-}
-
 IdForm CollectionTarget::choose_id_form(const mirror::Table& table, bool is_new) {
   return IdForm::choose(
       client(), settings_, table.live_name(),
@@ -170,8 +134,8 @@ std::string CollectionTarget::name_of(const mirror::SourceName& source) {
 
 std::optional<mirror::TableFacts> CollectionTarget::inspect(const std::string& table) {
   // The UUID needs a privilege that writing does not.
-  Document reply = run(list_request(table, /*with_options=*/true), {kUnauthorized});
-  if (reply.integer("code")) reply = run(list_request(table, /*with_options=*/false));
+  Document reply = database_.run(list_request(table, /*with_options=*/true), {kUnauthorized});
+  if (reply.integer("code")) reply = database_.run(list_request(table, /*with_options=*/false));
   const auto found = reply.child("cursor.firstBatch.0");
   if (!found) return std::nullopt;
   if (const std::string type = found->text("type"); type == "view" || type == "timeseries") {
@@ -187,7 +151,8 @@ void CollectionTarget::create(const mirror::Table& table) {
   if (table.native_types && table.staging_for.empty()) mark_native_types(client(), settings_, table.name);
   id_forms_.clear();
   if (table.staging_for.empty()) static_cast<void>(choose_id_form(table, /*is_new=*/true));
-  run(single("create", table.name), {kNamespaceExists});
+  waiting_.discard(table.name);
+  create_collection(database_, table.name, table.definition);
 }
 
 void CollectionTarget::check_rename(const mirror::Table& table, const ColumnChange& change) const {
@@ -220,12 +185,12 @@ void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& cha
   const Document pipeline = pipeline_of(change);
   const Document type = single("$type", get_field(change.before.name));
   const Document has_field(BCON_NEW("$ne", "[", BCON_DOCUMENT(type.get()), "missing", "]"));
-  for_each_page_of_ids(table.name, [&](std::span<const Document> page) {
+  database_.for_each_page(table.name, /*only_ids=*/true, [&](std::span<const Document> page) {
     Document filter = single("_id", any_id_of(page));
     filter.add("$expr", has_field);
     const BulkHandle bulk = client().new_bulk(table.name);
     append_update_many(bulk, filter, pipeline);
-    throw_if_rejected(client().execute(bulk));
+    database_.throw_if_rejected(client().execute(bulk));
   });
 }
 
@@ -236,18 +201,19 @@ void CollectionTarget::rename(const mirror::Table& from, const std::string& to) 
   if (const IdForm form = IdForm::stored(client(), settings_, from.name);
       form.is_native() || IdForm::stored(client(), settings_, to).is_native())
     form.store(client(), settings_, to);
+  waiting_.discard(from.name);  // a snapshot follows
   plain_names_.drop_view(client(), from.name);
   plain_names_.create_view(client(), to);
-  run(std::move(request), {kNamespaceNotFound}, "admin");
+  database_.run(std::move(request), {kNamespaceNotFound}, "admin");
 }
 
 bool CollectionTarget::copy_documents(const std::string& from, const std::string& to) {
-  for (std::vector<Document> page = find(from, {}); !page.empty(); page = find(from, {.after = &page.back()})) {
+  for (std::vector<Document> page = database_.find(from, {}); !page.empty(); page = database_.find(from, {.after = &page.back()})) {
     const BulkHandle bulk = client().new_bulk(to);
     for (const Document& document : page) append_operation(bulk, Action::kReplace, document);
     const auto rejection = client().execute(bulk);
     if (rejection && rejection->duplicate_key) return false;
-    throw_if_rejected(rejection);
+    database_.throw_if_rejected(rejection);
   }
   return true;
 }
@@ -256,30 +222,43 @@ bool CollectionTarget::copy_documents(const std::string& from, const std::string
 void CollectionTarget::publish(const mirror::Table& staging, bool /*redefines*/) {
   const std::string& live = staging.staging_for;
   if (!inspect(live)) create({.name = live});
+  if (holds_copied_documents(staging)) return publish_copied_documents(staging.name, live);
   if (!copy_documents(staging.name, live)) {
     // An outdated document has the unique value of another. $out replaces all documents at once, and keeps indexes and options.
     const Document stage = single("$out", live);
-    run(Document(
+    database_.run(Document(
         BCON_NEW("aggregate", BCON_UTF8(staging.name.c_str()), "pipeline", "[", BCON_DOCUMENT(stage.get()), "]", "cursor", "{", "}")));
     return;
   }
-  for_each_page_of_ids(live, [&](std::span<const Document> page) {
-    const std::vector<Document> kept = find(staging.name, {.filter = single("_id", any_id_of(page)), .only_ids = true});
+  delete_stale_documents(staging.name, live);
+}
+
+// The stale documents go first, because they may have unique values or take the space of a capped collection. The staged ones can still
+// conflict with each other, until the changes after the snapshot arrive.
+void CollectionTarget::publish_copied_documents(const std::string& staging, const std::string& live) {
+  waiting_.discard(live);
+  delete_stale_documents(staging, live);
+  database_.for_each_page(staging, /*only_ids=*/false, [&](std::span<const Document> page) {
+    std::vector<Operation> operations;
+    for (const Document& document : page)
+      operations.push_back({.action = Action::kReplace, .document = Document(bson_copy(document.get()))});
+    waiting_.write(live, operations);
+  });
+}
+
+void CollectionTarget::delete_stale_documents(const std::string& staging, const std::string& live) {
+  database_.for_each_page(live, /*only_ids=*/true, [&](std::span<const Document> page) {
+    const std::vector<Document> kept = database_.find(staging, {.filter = single("_id", any_id_of(page)), .only_ids = true});
     if (kept.size() == page.size()) return;
     Document stale = any_id_of(page);
     bson_concat(stale.get(), any_id_of(kept, "$nin").get());
-    delete_many(live, single("_id", stale));
+    database_.delete_many(live, single("_id", stale));
   });
 }
 
 void CollectionTarget::drop(const mirror::Table& staging) {
-  run(single("drop", staging.name), {kNamespaceNotFound});
-}
-
-void CollectionTarget::delete_many(const std::string& collection, const Document& filter) {
-  const BulkHandle bulk = client().new_bulk(collection);
-  append_operation(bulk, Action::kDeleteMany, filter);
-  throw_if_rejected(client().execute(bulk));
+  waiting_.discard(staging.name);
+  database_.drop(staging.name);
 }
 
 std::vector<mirror::StoredColumn> CollectionTarget::stored_columns(const mirror::Table& table) {
@@ -303,8 +282,10 @@ Document CollectionTarget::document_of(const mirror::Table& table, const mirror:
 void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
   if (operation.kind == RowKind::kClear) {
     flush();
-    return for_each_page_of_ids(table.name,
-                                [&](std::span<const Document> page) { delete_many(table.name, single("_id", any_id_of(page))); });
+    waiting_.discard(table.name);
+    return database_.for_each_page(table.name, /*only_ids=*/true, [&](std::span<const Document> page) {
+      database_.delete_many(table.name, single("_id", any_id_of(page)));
+    });
   }
   Operation next{.action = Action::kDelete, .document = document_of(table, operation)};
   if (operation.kind == RowKind::kUpdate) {
@@ -316,17 +297,30 @@ void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperat
   }
   Buffer& buffer = buffers_[table.name];
   buffer.table = table.live_name();
+  buffer.has_copied_documents = holds_copied_documents(table);
   buffer.operations.push_back(std::move(next));
+}
+
+void CollectionTarget::begin() {
+  id_forms_.clear();
+  waiting_.tend();
 }
 
 void CollectionTarget::flush() {
   for (auto& [collection, buffer] : std::exchange(buffers_, {})) {
-    send_deletes_early(client(), collection, buffer.operations);
-    send(collection, buffer);
+    if (!buffer.has_copied_documents || !waiting_.concerns(collection, buffer.operations)) {
+      send_deletes_early(client(), collection, buffer.operations);
+      const std::optional<Rejection> rejection = send(collection, buffer);
+      if (!buffer.has_copied_documents || !rejection || !rejection->is_conflict) {
+        database_.throw_if_rejected(rejection);
+        continue;
+      }
+    }
+    waiting_.write(collection, buffer.operations);
   }
 }
 
-void CollectionTarget::send(const std::string& collection, const Buffer& buffer) {
+std::optional<Rejection> CollectionTarget::send(const std::string& collection, const Buffer& buffer) {
   const auto updates = [](const Operation& o) { return o.action == Action::kReplace || o.action == Action::kMerge; };
   // Each change between inserts and updates starts another command, which waits for the journal.
   bool try_inserts = std::ranges::none_of(buffer.operations, updates);
@@ -341,43 +335,21 @@ void CollectionTarget::send(const std::string& collection, const Buffer& buffer)
     if (buffer.expects_rows.value_or(false) && client().updated_documents() < writes) {
       report_incomplete(buffer.table, "an update with unchanged TOAST values found no document");
     }
-    if (!try_inserts || !rejection || !rejection->duplicate_key) return throw_if_rejected(rejection);
+    if (!try_inserts || !rejection || !rejection->duplicate_key) return rejection;
     rest = rest.subspan(done);  // probably a replay
   }
-}
-
-std::vector<Document> CollectionTarget::find(const std::string& collection, const Query& query) {
-  const Document by_id(BCON_NEW("_id", BCON_INT32(1)));
-  Document request = single("find", collection);
-  Document filters = single("0", query.filter);
-  if (bson_iter_t id; query.after != nullptr) {
-    if (!bson_iter_init_find(&id, query.after->get(), "_id")) reject_record("the document has no _id");
-    filters.add("1", Document(mongodb::new_filter_after(*bson_iter_value(&id))));
-  }
-  request.add("filter", Document(BCON_NEW("$and", BCON_ARRAY(filters.get()))));
-  request.add("sort", by_id);
-  if (query.only_ids) request.add("projection", by_id);
-  for (const char* name : {"limit", "batchSize"}) bson_append_int64(request.get(), name, -1, static_cast<std::int64_t>(query.limit));
-  bson_append_bool(request.get(), "singleBatch", -1, true);
-  return run(std::move(request)).children("cursor.firstBatch");
-}
-
-void CollectionTarget::for_each_page_of_ids(const std::string& collection, const std::function<void(std::span<const Document>)>& visit) {
-  for (std::vector<Document> page = find(collection, {.only_ids = true}); !page.empty();
-       page = find(collection, {.after = &page.back(), .only_ids = true})) {
-    visit(page);
-  }
+  return std::nullopt;
 }
 
 mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
   const bool is_copy = holds_copied_documents(table);
   const Document after = id_from_text(query.cursor);
   mirror::RowPage page;
-  const Query selected{.filter = filter_of(query, table, id_form(table, /*writes=*/false), dates_),
-                       .after = query.cursor.empty() ? nullptr : &after,
-                       .limit = query.limit};
+  const Database::Query selected{.filter = filter_of(query, table, id_form(table, /*writes=*/false), dates_),
+                                 .after = query.cursor.empty() ? nullptr : &after,
+                                 .limit = query.limit};
   RowReader reader(table, dates_);
-  for (const Document& document : find(table.name, selected)) {
+  for (const Document& document : database_.find(table.name, selected)) {
     page.rows.push_back({.id = id_text(document), .values = is_copy ? copied_row(document) : reader.json(document)});
   }
   // A reply has at most 16 MiB, so a short page need not be the last.

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <functional>
-#include <initializer_list>
 #include <map>
 #include <optional>
 #include <span>
@@ -11,7 +9,7 @@
 
 #include <sluice/mirror/table_target.hpp>
 
-#include "bulk_writer.hpp"
+#include "waiting_documents.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -31,7 +29,7 @@ class CollectionTarget final : public mirror::TableTarget {
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override;
-  void begin() override { id_forms_.clear(); }
+  void begin() override;
   void rollback() override { buffers_.clear(); }
   [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
 
@@ -39,32 +37,24 @@ class CollectionTarget final : public mirror::TableTarget {
   void write_state(const std::string& key, const std::optional<std::string>& value) override;
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
+  [[nodiscard]] WaitingDocuments& waiting() { return waiting_; }
+
  private:
   struct Buffer {
     std::vector<Operation> operations;
     std::string table;                   // for report_incomplete
     std::optional<bool> expects_rows{};  // the same for all its updates, because the server only counts the matches
-  };
-  // Selects documents in the order of their `_id`.
-  struct Query {
-    Document filter{};
-    const Document* after = nullptr;
-    std::size_t limit = 1000;
-    bool only_ids = false;
+    bool has_copied_documents = false;
   };
 
-  [[nodiscard]] Client& client();
+  [[nodiscard]] Client& client() { return database_.client(); }
   // Only a write chooses the form.
   [[nodiscard]] const IdForm& id_form(const mirror::Table& table, bool writes);
   [[nodiscard]] IdForm choose_id_form(const mirror::Table& table, bool is_new);
   [[nodiscard]] Document document_of(const mirror::Table& table, const mirror::RowOperation& operation);
-  // Returns the reply of a command that succeeded or failed with a tolerated code.
-  Document run(Document request, std::initializer_list<std::int64_t> tolerated = {}, const char* database = nullptr);
-  void throw_if_rejected(const std::optional<Rejection>& rejection) const;
-  void send(const std::string& collection, const Buffer& buffer);
-  void delete_many(const std::string& collection, const Document& filter);
-  [[nodiscard]] std::vector<Document> find(const std::string& collection, const Query& query);
-  void for_each_page_of_ids(const std::string& collection, const std::function<void(std::span<const Document>)>& visit);
+  [[nodiscard]] std::optional<Rejection> send(const std::string& collection, const Buffer& buffer);
+  void publish_copied_documents(const std::string& staging, const std::string& live);
+  void delete_stale_documents(const std::string& staging, const std::string& live);
   // Returns false if a unique index rejected a document.
   [[nodiscard]] bool copy_documents(const std::string& from, const std::string& to);
   void check_rename(const mirror::Table& table, const mirror::ColumnChange& change) const;
@@ -76,7 +66,8 @@ class CollectionTarget final : public mirror::TableTarget {
   const DatePaths dates_{settings_.date_fields};
   std::map<std::string, Buffer> buffers_;                    // by collection
   std::map<std::pair<std::string, bool>, IdForm> id_forms_;  // by the arguments of id_form, in this transaction
-  std::optional<Client> client_;
+  Database database_{settings_, context_};
+  WaitingDocuments waiting_{database_, settings_, context_};
 };
 
 }  // namespace sluice::mongodb_sink

@@ -19,20 +19,24 @@ std::string_view copied_key(std::span<const mirror::Field> key) {
   return key.front().value.text();
 }
 
+}  // namespace
+
 std::string key_of_document(const Document& document) {
   bson_iter_t id;
   if (!bson_iter_init_find(&id, document.get(), "_id")) reject_record("the document has no _id");
   return mongodb::key_of_id(*bson_iter_value(&id));
 }
 
-}  // namespace
-
 bool holds_copied_documents(const mirror::Table& table) {
   return std::ranges::count(table.columns, mongodb::kBsonColumn, &TableColumn::name) > 0;
 }
 
 Document id_of_copied_row(std::span<const mirror::Field> key) {
-  const std::optional<std::string> id = mongodb::id_of_key(copied_key(key));
+  return id_of_copied_key(copied_key(key));
+}
+
+Document id_of_copied_key(std::string_view key) {
+  const std::optional<std::string> id = mongodb::id_of_key(key);
   if (!id) reject_record("the key is not the _id of a MongoDB document");
   return parse_document(*id, "key");
 }

@@ -12,7 +12,10 @@
 namespace sluice::mongodb_sink {
 
 [[nodiscard]] bool holds_copied_documents(const mirror::Table& table);
-// Returns {_id: value}. Throws RecordError.
+// The text of the column `_id`. Throws RecordError.
+[[nodiscard]] std::string key_of_document(const Document& document);
+// These return {_id: value}. They throw RecordError.
+[[nodiscard]] Document id_of_copied_key(std::string_view key);
 [[nodiscard]] Document id_of_copied_row(std::span<const mirror::Field> key);
 // Returns the document of a put. Throws RecordError.
 [[nodiscard]] Document copied_document(const mirror::RowOperation& operation);

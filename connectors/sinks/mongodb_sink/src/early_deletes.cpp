@@ -48,12 +48,12 @@ bool append_comparable(const bson_iter_t& value, std::string& out) {
   return type != BSON_TYPE_DOUBLE && type != BSON_TYPE_SYMBOL;
 }
 
+}  // namespace
+
 bool may_have_collation(Client& client, const std::string& collection) {
   const Document reply = client.try_command(list_request(collection, /*with_options=*/true));
   return reply.integer("code").has_value() || reply.child("cursor.firstBatch.0.options.collation").has_value();
 }
-
-}  // namespace
 
 void send_deletes_early(Client& client, const std::string& collection, std::vector<Operation>& operations) {
   std::size_t commands = 1;

@@ -7,6 +7,7 @@
 #include "bson_record.hpp"
 #include "connectors/lib/cdc/described_payload.hpp"
 #include "connectors/lib/upserts/hidden_key.hpp"
+#include "definitions.hpp"
 
 namespace sluice::mongodb_sink {
 namespace {
@@ -32,6 +33,7 @@ void MongodbSink::open() {
 
 std::string MongodbSink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   if (settings.mode != Mode::kCdc) throw RecordError("mongodb.record", "only a sink in cdc mode mirrors tables");
+  if (request.name == mongodb::kDefinitions.name) return apply_definitions(settings, context, request);
   CollectionTarget collections(settings, context);
   documents::RenamingTarget target(collections, stored_field_name, "mongodb.record");
   return mirror::verify_action(target, context, request, /*shared=*/!settings.apply_truncates);
@@ -40,6 +42,7 @@ std::string MongodbSink::act_detached(const Config& settings, Context& context, 
 void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
   topics_.assign(parts);
   if (!mirror_) return order_.assign(parts);
+  collection_target_.waiting().expect_changes();
   mirror_->assign(parts);
   mirror_->start_maintenance();
 }
@@ -50,7 +53,11 @@ void MongodbSink::revoke(std::span<const Assignment> parts) {
 }
 
 void MongodbSink::write(const Batch& batch, WriteResult& result) {
-  if (mirror_) return mirror_->write(batch, result);
+  if (mirror_) {
+    collection_target_.waiting().begin_batch(batch[0].origin_timestamp_us());
+    mirror_->write(batch, result);
+    return collection_target_.waiting().end_batch();
+  }
   context_.throw_if_cancelled();
   collections_.begin_batch();
   BulkWriter writer(*client_, result, order_, collections_.depends_on_record());

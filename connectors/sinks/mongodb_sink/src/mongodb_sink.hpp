@@ -10,7 +10,9 @@
 #include <sluice/plugin.hpp>
 
 #include "collection_target.hpp"
+#include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/documents/renaming_target.hpp"
+#include "connectors/lib/mongodb/definitions.hpp"
 #include "connectors/lib/upserts/keyless_rows.hpp"
 #include "described_rows.hpp"
 #include "markers.hpp"
@@ -26,7 +28,7 @@ class MongodbSink final : public Sink {
                                           .replay_idempotent = true,
                                           .parallel = true,
                                           .bulk = true};
-  static constexpr auto kActions = mirror::kVerifyActions;
+  static constexpr auto kActions = cutover::with_action(mirror::kVerifyActions, mongodb::kDefinitions);
 
   MongodbSink(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
 

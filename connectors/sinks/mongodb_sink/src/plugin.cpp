@@ -6,6 +6,8 @@
 #include "connectors/lib/mongodb/codes.hpp"
 
 constexpr sluice::Code kMongodbSinkCodes[] = {
+    {"mongodb.duplicate_key", sluice::CodeKind::kRetry,
+     "A unique index of the target rejects mirrored documents. They wait in the target and are retried."},
     {"mongodb.no_key", sluice::CodeKind::kInvalidInput, "Rows in `upsert` mode have no key, so each becomes a new document."},
     {"mongodb.record", sluice::CodeKind::kInvalidInput, "The record is not a valid document, or a validator or index rejected it."},
     {"mongodb.retried_change", sluice::CodeKind::kInvalidInput,

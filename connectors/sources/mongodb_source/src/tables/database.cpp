@@ -9,6 +9,7 @@
 
 #include "connectors/lib/mongodb/document_table.hpp"
 #include "connectors/lib/mongodb/id_order.hpp"
+#include "definitions.hpp"
 #include "table_settings.hpp"
 
 namespace sluice::mongodb_source {
@@ -55,6 +56,7 @@ Catalog Database::list(const std::string& collection) {
                                 "Add it to `exclude_tables`."};
       return;
     }
+    if (settings_.raw_bson) found.definitions[name] = creation_options(entry);
     std::string& id = found.ids[name];
     const bson_value_t uuid = entry["info"]["uuid"].raw();
     if (uuid.value_type != BSON_TYPE_BINARY) {

@@ -16,6 +16,7 @@ namespace sluice::mongodb_source {
 struct Catalog {
   std::map<std::string, std::string, std::less<>> ids;          // by name: the UUID, or the name if the user may not see that
   std::map<std::string, cdc::Problem, std::less<>> unreadable;  // by name
+  std::map<std::string, std::string, std::less<>> definitions;  // by name: cdc::TableInfo::definition
   cdc::StatusBoard::Conditions conditions;                      // about the settings
 };
 

@@ -23,9 +23,11 @@ cdc::SnapshotView::Listing OneTimeView::begin(const std::set<std::string>& ids) 
 
 cdc::SnapshotView::Layout OneTimeView::select(std::size_t table, std::int64_t /*commit*/, std::int64_t /*time_us*/) {
   collection_ = tables_.at(table).name;
+  cdc::TableInfo info = rows_.info(collection_, catalog_.ids.at(collection_));
+  info.definition = catalog_.definitions[collection_];
   return {.rows = rows_.format(),
           .topic = DocumentRows::topic(database_.name(), collection_),
-          .info = rows_.info(collection_, catalog_.ids.at(collection_)),
+          .info = std::move(info),
           .source = rows_.source(collection_, /*is_snapshot=*/true),
           .key = {0}};
 }

@@ -80,6 +80,7 @@ const cdc::EventTable& TableEvents::describe(const std::string& name, bool is_sw
   info.origin = fmt::format("mongodb-{}/{}", state_.generation, state_.database);
   info.version = table.version;
   info.swapped = is_swapped;
+  info.definition = definitions_[name];
   emitter_.describe(events, {.info = std::move(info),
                              .snapshot = {.reading = state_.reading == name, .reload = true, .marks_end = true},
                              .generation = state_.generation});
@@ -91,6 +92,7 @@ void TableEvents::mark(const std::string& name, cdc::Marker::Kind kind) {
 }
 
 void TableEvents::follow(const Catalog& catalog) {
+  definitions_ = catalog.definitions;
   std::set<std::string_view> ids;
   for (const auto& [name, id] : catalog.ids) ids.insert(id);
   const CaptureState before = state_;

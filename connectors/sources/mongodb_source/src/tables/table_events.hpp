@@ -72,6 +72,7 @@ class TableEvents {
   cdc::Outbox<SharedCaptureState> outbox_;
   cdc::Emitter emitter_;
   std::map<std::string, cdc::EventTable, std::less<>> described_;
+  decltype(Catalog::definitions) definitions_;
   std::int64_t index_ = 0;
 };
 

@@ -5,6 +5,7 @@
 
 #include "compared_collection.hpp"
 #include "connectors/lib/mongodb/document_table.hpp"
+#include "definitions.hpp"
 #include "one_time_view.hpp"
 #include "table_settings.hpp"
 
@@ -82,6 +83,7 @@ std::string TableSource::list_tables() {
 
 std::string TableSource::act_detached(const Settings& settings, const Context& context, const ActionRequest& request) {
   if (!settings.sends_tables()) refuse_action();
+  if (request.name == mongodb::kDefinitions.name) return read_definitions(settings, context, request);
   Database database(settings, context);
   if (request.name == "identify") {
     std::string result;

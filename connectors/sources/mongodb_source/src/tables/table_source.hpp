@@ -9,6 +9,7 @@
 
 #include "capture.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
+#include "connectors/lib/mongodb/definitions.hpp"
 
 namespace sluice::mongodb_source {
 
@@ -22,6 +23,7 @@ class TableSource {
         {"position", "Tells how far the log has the server's changes.", ActionKind::kInstance, false},
         {"tables", "Lists the mirrored collections and their columns.", ActionKind::kInstance, false},
         {"identify", "Returns a text that differs between any two databases", ActionKind::kDetached, false},
+        mongodb::kDefinitions,
         compare::kCatalog,
         compare::kDescribe,
         compare::kScan,
