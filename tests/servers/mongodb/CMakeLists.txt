@@ -7,6 +7,8 @@ sluice_python_test(Mongodb.types types_test.py PYTHON /usr/bin/python3
 set(with_sdk PYTHON /usr/bin/python3 WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Mongodb.mirror mirror_test.py ${with_sdk})
 sluice_python_test(Mongodb.search search_test.py ${with_sdk})
+sluice_python_test(Mongodb.unique unique_test.py ${with_sdk})
+sluice_python_test(Mongodb.definitions definitions_test.py ${with_sdk})
 sluice_python_test(Mongodb.failover failover_test.py ${with_sdk} ARGS ${CMAKE_BINARY_DIR} Failover.test_short)
 sluice_python_test(Mongodb.sharded failover_test.py ${with_sdk} ARGS ${CMAKE_BINARY_DIR} Sharded)
 sluice_python_test(Mongodb.lagging_secondary failover_test.py ${with_sdk} ARGS ${CMAKE_BINARY_DIR} LaggingSecondary)

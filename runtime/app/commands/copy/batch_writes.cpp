@@ -230,6 +230,7 @@ class BatchWrites final : public Publication {
   // Someone may have deleted rows between two runs, or changed a file during one.
   Result<void> check_complete(const CopyOutcome& outcome) {
     SLUICE_CHECK(state_.check_input_unchanged("Copy it again with --replace."));
+    if (move_.has_all_rows()) return {};
     const std::string& key_field = job_.sink.declaration.url.key_field;
     const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends && !job_.reader.sends_rows();
     if (!state_.resumes && !outcome.has_started_over && !may_merge_rows && !move_.has_schema()) return {};
@@ -269,6 +270,7 @@ class BatchWrites final : public Publication {
   }
 
   Result<void> settle(CopyOutcome& outcome) {
+    if (job_.options.follow) SLUICE_CHECK(move_.end_following());
     if (move_.is_finished()) return end_attempt();
     if (job_.options.follow || outcome.failure) move_.restore_suspended(/*validates=*/outcome.is_caught_up, state_.warnings);
     if (job_.options.follow) return outcome.failure ? fail(*outcome.failure) : Result<void>();

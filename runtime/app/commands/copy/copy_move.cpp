@@ -10,8 +10,10 @@
 #include "core/base/clock.hpp"
 #include "runtime/app/commands/copy/child_copy.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/mongodb_end.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/module.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
 
 namespace sluice::app {
@@ -27,6 +29,10 @@ const Module* find_move_module() {
 
 bool is_sql_server(const CopyAddress& address) {
   return address.kind == CopyAddress::Kind::kPostgres || address.kind == CopyAddress::Kind::kMysql;
+}
+
+bool is_between_mongodb(const CopyJob& job) {
+  return is_mongodb(job.source) && is_mongodb(job.destination);
 }
 
 Error move_failure(const json::array& problems) {
@@ -78,6 +84,10 @@ bool CopyMove::is_finished() const {
   return value_field(attempt_.move, "finished") == true;
 }
 
+bool CopyMove::has_all_rows() const {
+  return value_field(attempt_.move, "has_all_rows") == true;
+}
+
 std::unique_ptr<DatabaseMove> CopyMove::open(const std::stop_token& stop) const {
   const Module* const module = find_move_module();
   if (module == nullptr) return nullptr;
@@ -111,7 +121,7 @@ Result<void> CopyMove::keep(MoveResult result) {
 }
 
 Result<void> CopyMove::check() {
-  if (attempt_.move.is_null()) return {};
+  if (attempt_.move.is_null() || has_all_rows()) return {};
   const std::unique_ptr<DatabaseMove> move = open();
   if (!move) return fail(Errc::kInvalidArgument, "this copy needs the module `mirror`; build with -DSLUICE_MODULES=all");
   SLUICE_TRY(is_dumped_, move->check());
@@ -298,7 +308,38 @@ void CopyMove::restore_suspended(bool validates, std::vector<std::string>& warni
   }
 }
 
+void CopyMove::add_left_out(const std::string& what) {
+  json::value& listed = result_.json["left_out"];
+  (listed.is_array() ? listed.get_array() : listed.emplace_array()).emplace_back(what);
+  result_.text += fmt::format("Left out: {}.\n", printable(what));
+}
+
+// connectors/lib/mongodb/definitions.hpp describes the actions.
+Result<void> CopyMove::copy_mongodb_definitions() {
+  for (json::value cursor = json::object(); cursor.is_object();) {
+    SLUICE_TRY(const json::value read, endpoints_.act(endpoints_.source(), "source", "definitions", {{"cursor", cursor}}));
+    SLUICE_TRY(const json::value applied, endpoints_.act(endpoints_.sink(), "destination", "definitions", {{"sluice_relayed", read}}));
+    for (const json::value* response : {&read, &applied}) {
+      for (const json::value& what : array_field(*response, "left_out")) add_left_out(std::string(what.as_string()));
+    }
+    cursor = value_field(read, "cursor");
+  }
+  return {};
+}
+
+Result<void> CopyMove::end_following() {
+  if (!is_between_mongodb(job_)) return {};
+  if (is_finished()) return copy_mongodb_definitions();
+  add_left_out("any indexes, validators, caps and views, until --finish adds them");
+  return {};
+}
+
 Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
+  if (is_between_mongodb(job_)) {
+    attempt_.move = json::object();
+    SLUICE_CHECK(note("has_all_rows", true));
+    return copy_mongodb_definitions();
+  }
   if (!job_.source.is_database() || !is_sql_server(job_.destination)) return {};
   const std::unique_ptr<DatabaseMove> move = is_sql_server(job_.source) ? open() : nullptr;
   if (!move) {

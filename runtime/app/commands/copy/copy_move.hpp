@@ -19,6 +19,7 @@ namespace sluice::app {
 // What a copy of a database does before, beside and after its rows: --with-schema, --finish, and restoring what the sink has suspended.
 // Its state is CopyAttempt::move, with the members `with_schema`, `types`, `defer_foreign_keys`, `compared`, `writes`, `switching` and
 // `finished`. `shapes` describes the deferred tables as they were created, and `deferred` as --finish has begun to copy them.
+// A one-off copy between MongoDB servers has only `has_all_rows`.
 class CopyMove {
  public:
   // The references outlive this object.
@@ -36,10 +37,14 @@ class CopyMove {
   [[nodiscard]] std::vector<std::string> notes() const;
   [[nodiscard]] bool is_finished() const;
   [[nodiscard]] bool has_schema() const;
+  // Whether an earlier run has accepted the rows. A TTL index or a cap may have removed some since.
+  [[nodiscard]] bool has_all_rows() const;
 
   // These follow the job. The first is for a copy that may be resumed.
   void restore_suspended(bool validates, std::vector<std::string>& warnings);
   [[nodiscard]] Result<void> complete(std::vector<std::string>& warnings);
+  // Takes the place of complete() in a followed copy.
+  [[nodiscard]] Result<void> end_following();
   // Removes what a completed move has left on both servers, but for the sink's own rows.
   void release(std::vector<std::string>& warnings);
   [[nodiscard]] const MoveResult& result() const { return result_; }
@@ -49,6 +54,8 @@ class CopyMove {
   [[nodiscard]] std::unique_ptr<DatabaseMove> open(const std::stop_token& stop = {}) const;
   [[nodiscard]] Result<void> note(const char* member, boost::json::value value);
   [[nodiscard]] Result<void> keep(MoveResult result);
+  void add_left_out(const std::string& what);
+  [[nodiscard]] Result<void> copy_mongodb_definitions();
   [[nodiscard]] Result<void> prepare_cutover(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<void> cut_over(const Remote& job, const std::stop_token& stop);
   [[nodiscard]] Result<DeferredTables> list_deferred(bool with_versions, const std::stop_token& stop) const;
