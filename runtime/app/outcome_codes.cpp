@@ -28,9 +28,10 @@ std::span<const ErrorInfo> outcome_codes() {
       {"value.key", kInvalidInput,
        "A key's value does not fit its column, and rounding it could merge rows. Give the column a wider type."},
       {"value.replaced", kInvalidInput,
-       "A column stores some values as null or as the limit of its type. Those rows keep the source's value in _sluice_original_COLUMN."},
+       "A column stores some values as null or as the limit of its type. Those rows keep the source's value in _sluice_original_COLUMN or "
+       "doc."},
       {"value.rounded", kInvalidInput,
-       "A column stores some values as the nearest one of its type. Those rows keep the source's value in _sluice_original_COLUMN."},
+       "A column stores some values as the nearest one of its type. Those rows keep the source's value in _sluice_original_COLUMN or doc."},
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.dead_lettered", kInvalidInput, "Records were rejected and kept as dead letters. `sluice dlq list KEY` shows why."},

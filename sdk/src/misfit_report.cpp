@@ -18,14 +18,23 @@ void MisfitReport::add(std::string_view table, std::string_view column, Fit fit)
   if (!context_.lasting_condition(code, subject_).is_open()) {
     const char* const effect =
         is_rounded ? "are stored as the nearest value of its type" : "are stored as null or as the limit of its type";
-    context_.raise_condition({.code = code,
-                              .subject = subject_,
-                              .severity = is_rounded ? Severity::kInfo : Severity::kWarning,
-                              .text = "some values do not fit column " + subject_ + ", and " + effect,
-                              .hint = "Those rows have the source's value in " + original_column(column) + '.'});
+    context_.raise_condition(
+        {.code = code,
+         .subject = subject_,
+         .severity = is_rounded ? Severity::kInfo : Severity::kWarning,
+         .text = "some values do not fit column " + subject_ + ", and " + effect,
+         .hint = "Those rows have the source's value in " + (holder_.empty() ? original_column(column) : std::string(holder_)) + '.'});
     context_.sync_conditions();
   }
   if (is_rounded) rounded_us_[subject_] = now;
+}
+
+void MisfitReport::resolve(std::string_view table, std::string_view column) {
+  subject_.assign(table).append(".").append(column);
+  rounded_us_.erase(subject_);
+  for (const char* const code : {"value.rounded", "value.replaced"}) {
+    if (context_.lasting_condition(code, subject_).is_open()) context_.resolve_condition(code, subject_);
+  }
 }
 
 RecordError key_misfit(std::string_view table, std::string_view column) {

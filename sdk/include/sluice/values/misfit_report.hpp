@@ -17,12 +17,17 @@ namespace sluice::values {
 class MisfitReport {
  public:
   explicit MisfitReport(const Context& context) : context_(context) {}
+  // For rows that keep all such values in the column `holder`, instead of original_column(). The name must outlive the report.
+  MisfitReport(const Context& context, std::string_view holder) : context_(context), holder_(holder) {}
 
   // Call it for each such value, before the row is stored. It waits until a new condition is durable, and may throw ConnectorError.
   void add(std::string_view table, std::string_view column, Fit fit);
+  // Ends the column's conditions, before all its values are written again.
+  void resolve(std::string_view table, std::string_view column);
 
  private:
   const Context& context_;
+  std::string_view holder_;
   std::string subject_;
   std::map<std::string, std::int64_t> rounded_us_;  // by subject: when the notice was last seen to be open
 };
