@@ -226,7 +226,7 @@ class ConnectorReader {
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
     check_routing_sink(tree, plugin_config_.json, reading_.findings);
-    check_steps_on_bson(tree, plugin_config_.json, reading_.findings);
+    check_steps_on_documents(tree, plugin_config_.json, reading_.findings);
     check_mirror_module(tree, reading_.findings);
     finish(read_chain());
     if (reading_.config) describe(*reading_.config, plugin ? plugin->config_schema_json : "", secret_files);

@@ -11,6 +11,7 @@
 #include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/base/url_secrets.hpp"
+#include "runtime/config/hidden_columns.hpp"
 #include "runtime/config/module_support.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -154,12 +155,23 @@ void check_routing_sink(const Tree& connector, std::string_view plugin_config_js
   }
 }
 
-void check_steps_on_bson(const Tree& connector, std::string_view source_config_json, std::vector<Finding>& findings) {
+void check_steps_on_documents(const Tree& connector, std::string_view source_config_json, std::vector<Finding>& findings) {
   const Tree* const written = connector.find("transforms");
-  if (written == nullptr || !source_config_json.contains(R"("raw_bson":true)")) return;
+  if (written == nullptr || !source_config_json.contains(R"("envelope":"sluice")")) return;
   transform::Arena arena;
   const std::string text = boost::json::serialize(tree_to_json(*written));
   const transform::Value steps = transform::parse_json(text, arena).value_or(transform::Value());
+  if (!source_config_json.contains(R"("raw_bson":true)")) {
+    const transform::Value source = transform::parse_json(source_config_json, arena).value_or(transform::Value());
+    const transform::Value* const columns = source.find("columns");
+    if (const auto copy = columns != nullptr ? find_unhidden_copy(steps.items(), *columns) : std::nullopt) {
+      findings.push_back(error_at(written->get<Tree::Array>()->at(copy->step).origin,
+                                  fmt::format("this transform hides a value that the source's `columns` also put in {0}; add \"{0}\" to "
+                                              "its `fields`, or remove the column",
+                                              copy->field)));
+    }
+    return;
+  }
   for (std::size_t i = 0; i < steps.items().size(); ++i) {
     if (!transform::needs_json_document(steps.items(), i)) continue;
     findings.push_back(error_at(written->get<Tree::Array>()->at(i).origin,

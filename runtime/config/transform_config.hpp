@@ -23,8 +23,8 @@ inline constexpr std::array kChainSettings{"input_format", "input_key_format", "
 // Refuses a router in a sink that names its destinations by the unrouted topic.
 void check_routing_sink(const Tree& connector, std::string_view plugin_config_json, std::vector<Finding>& findings);
 
-// Refuses the connector's steps that would miss their fields, if `source` sends its documents as BSON. A source is its own `source`.
-void check_steps_on_bson(const Tree& connector, std::string_view source_config_json, std::vector<Finding>& findings);
+// Refuses the connector's steps that would miss a field of a MongoDB mirror, in BSON or in a declared column. A source is its own `source`.
+void check_steps_on_documents(const Tree& connector, std::string_view source_config_json, std::vector<Finding>& findings);
 
 // The connector must have transforms. Fails only if something changed since it was loaded, such as a schema file.
 [[nodiscard]] Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config);

@@ -240,7 +240,7 @@ std::optional<ExpandedJob> expand_with_one_source(const JobFile& job, const Daem
   const std::string source_config = json::serialize(object_at(tree_to_json(out.connectors.front()).as_object(), "plugin_config"));
   for (std::size_t i = 0; i < plan->sinks.size(); ++i) {
     Tree& sink = out.connectors[i + 1];
-    check_steps_on_bson(sink, source_config, findings);
+    check_steps_on_documents(sink, source_config, findings);
     add_derived(sink, plan->sinks[i].file);
     if (plan->sinks[i].needs_partial_rows) shared.add_sink(i + 1);
     if (!plan->sinks[i].note.empty()) out.notes.insert(plan->sinks[i].note);
