@@ -44,8 +44,8 @@ UNLISTED = {
     "keep_existing_rows", "keep_types",
     "key_format", "large_events", "list_file", "load", "mapping", "metadata_headers", "mirror_protocol", "narrow_numbers", "native_ids",
     "native_types", "nested_payload", "new_url_starts_over", "number_type", "numeric_mapping", "offsets_valid_from", "on_tombstone", "partial_rows",
-    "payload_only", "plan_file", "query_name", "raw_bson", "row_format", "row_views", "sink_schemas", "skip_foreign_schemas", "snapshot_as_reload",
-    "split_events", "staged", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers", "views",
+    "payload_only", "plain_values", "plan_file", "query_name", "raw_bson", "row_format", "row_views", "sink_schemas", "skip_foreign_schemas",
+    "snapshot_as_reload", "split_events", "staged", "store_offsets", "topic_per_table", "trim_padding", "unsigned_integers", "views",
 }
 ADVANCED = {
     # Sizes, intervals and names of Sluice's own tables, whose defaults suit most jobs.

@@ -53,11 +53,8 @@ void write_tagged(std::string_view tag, std::string_view text, JsonWriter& json)
 }
 
 bool write_key_double(double number, JsonWriter& json) {
-  constexpr double kInt64End = 0x1p63;
-  if (number >= -kInt64End && number < kInt64End && number == std::trunc(number)) {
-    json.number(static_cast<std::int64_t>(number));
-  } else if (std::isfinite(number)) {
-    json.raw(fmt::to_string(number));  // stored keys have this notation, which differs from JsonWriter's
+  if (std::isfinite(number)) {
+    append_double(number, json.next_value());
   } else {
     write_tagged("$numberDouble", std::isnan(number) ? "NaN" : number > 0 ? "Infinity" : "-Infinity", json);
   }
@@ -86,10 +83,9 @@ bool write_key_decimal(const bson_decimal128_t& number, JsonWriter& json) {
 bool write_key_binary(const bson_value_t& value, JsonWriter& json) {
   const auto& binary = value.value.v_binary;
   const std::string_view bytes = as_text(binary.data, binary.data_len);
-  if (binary.subtype == BSON_SUBTYPE_UUID && binary.data_len == kUuidBytes) {
+  if (is_uuid(value)) {
     std::string digits;
-    values::append_hex(bytes, digits);
-    for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) digits.insert(hyphen, 1, '-');
+    append_uuid(value, digits);
     write_tagged("$uuid", digits, json);
   } else {
     json.begin_object().key("$binary").begin_object().key("base64").string(base64_encode(bytes));
@@ -193,6 +189,24 @@ std::string parse_key(std::string_view key) {
 }
 
 }  // namespace
+
+bool is_uuid(const bson_value_t& value) {
+  return value.value_type == BSON_TYPE_BINARY && value.value.v_binary.subtype == BSON_SUBTYPE_UUID &&
+         value.value.v_binary.data_len == kUuidBytes;
+}
+
+void append_uuid(const bson_value_t& value, std::string& out) {
+  const std::size_t start = out.size();
+  values::append_hex(as_text(value.value.v_binary.data, kUuidBytes), out);
+  for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) out.insert(start + hyphen, 1, '-');
+}
+
+// Stored keys have this notation, which differs from JsonWriter's.
+void append_double(double number, std::string& out) {
+  constexpr double kInt64End = 0x1p63;
+  const bool is_whole = number >= -kInt64End && number < kInt64End && number == std::trunc(number);
+  out += is_whole ? std::to_string(static_cast<std::int64_t>(number)) : fmt::to_string(number);
+}
 
 std::string key_of_id(const bson_value_t& id) {
   std::string key;

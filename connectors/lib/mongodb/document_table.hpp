@@ -11,9 +11,17 @@
 namespace sluice::mongodb {
 
 inline constexpr std::string_view kKeyColumn = "_id";
+// The second key column of a table with `plain_values`.
+inline constexpr std::string_view kKeyTypeColumn = "_id_type";
 inline constexpr std::string_view kJsonColumn = "doc";
 // Replaces kJsonColumn for a MongoDB target. It holds the document's BSON in base64.
 inline constexpr std::string_view kBsonColumn = "_sluice_bson";
+
+[[nodiscard]] bool is_uuid(const bson_value_t& value);
+// Appends the form with hyphens. The value must be a UUID.
+void append_uuid(const bson_value_t& value, std::string& out);
+// Appends a finite number. A whole one has the digits of the equal integer.
+void append_double(double number, std::string& out);
 
 // Returns the key of an `_id`, as UTF-8 text that is never empty. Ids that MongoDB tells apart get different keys. A whole number has the
 // same key in every numeric type, because a replacement can change that type.

@@ -4,6 +4,7 @@ import base64
 import json
 import math
 import struct
+import uuid
 from collections.abc import Callable
 from datetime import date, datetime
 from decimal import Decimal
@@ -39,10 +40,10 @@ VALUES: dict[str, object] = {
 
 
 class Reader:
-    """Decodes BSON into the format `simplified`."""
+    """Decodes BSON into the format `simplified`, with or without `plain_values`."""
 
-    def __init__(self, data: bytes) -> None:
-        self.data, self.at = data, 0
+    def __init__(self, data: bytes, is_plain: bool = False) -> None:
+        self.data, self.at, self.is_plain = data, 0, is_plain
 
     def take(self, size: int) -> bytes:
         self.at += size
@@ -67,10 +68,14 @@ class Reader:
 
     def double(self) -> object:
         value = self.number("d")
-        return value if math.isfinite(value) else {"$numberDouble": json.dumps(value)}
+        if math.isfinite(value):
+            return value
+        return json.dumps(value) if self.is_plain else {"$numberDouble": json.dumps(value)}
 
     def binary(self) -> str:
         size, subtype = self.number("i"), self.number("B")
+        if self.is_plain and (size, subtype) == (16, 4):
+            return str(uuid.UUID(bytes=self.take(size)))
         return base64.b64encode(self.take(size)[4 if subtype == 2 else 0:]).decode()
 
     def instant(self) -> str:

@@ -20,6 +20,7 @@ class Target:
 
     def __init__(self, system: str, daemon: Daemon) -> None:
         self.system, self.name = system, "m" + os.urandom(6).hex()
+        self.is_plain = True  # as from edition 4
         self.client = importlib.import_module(f"tests.servers.mirror_conformance.{system}").Adapter(self.name, daemon.root)
 
     def section(self, table: str = "sink") -> str:
@@ -41,7 +42,7 @@ class Target:
         """The start of each document that only one side has."""
         wanted: list[Any] = stored_bson(collection)
         if self.system != "mongodb":
-            wanted = [comparable(Reader(raw).document()) for raw in wanted]
+            wanted = [comparable(Reader(raw, self.is_plain).document()) for raw in wanted]
         source, target = Counter(wanted), Counter(self.documents(collection.name))
         return [f"{side} {document[:1500]!r}" for side, found in (("missing", source - target), ("extra", target - source)) for document in found]
 
@@ -56,6 +57,7 @@ class MirrorCase(unittest.TestCase):
         self.daemon = self.enterContext(Daemon(BUILD))
 
     def job(self, target: Target, name: str = "", edition: int = 3, **settings: object) -> None:
+        target.is_plain = edition >= 4
         text = f"edition = {edition}\n" + job_section("source", "mongodb_source", **self.source | settings) + target.section()
         self.daemon.deploy(name or target.system, text)
 

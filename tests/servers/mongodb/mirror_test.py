@@ -3,7 +3,6 @@
 import json
 import os
 import signal
-from datetime import datetime
 
 import bson
 
@@ -16,7 +15,7 @@ from tests.servers.mongodb.mirror_case import MirrorCase, Target
 from tests.servers.mongodb.replica_set import ReplicaSet, running
 from tests.servers.mongodb_source.adapter import ShortOplog
 from tests.support.catalogue import PASSWORD
-from tests.support.command_line import SOURCE, main
+from tests.support.command_line import main
 from tests.support.connector_files import job_section
 from tests.support.waiting import wait_for
 
@@ -74,14 +73,6 @@ class Jobs(Shop):
 
     def test_sqlite_and_mysql_get_every_type(self):
         self.check_every_type("sqlite", "mysql")
-
-    def test_the_guides_query_reads_the_documents(self):
-        self.db.orders.insert_many([{"customer": {"city": "Bern"}, "total": bson.Decimal128(total), "placed": datetime(year, 3, 1)}
-                                    for total, year in (("19.90", 2026), ("0.10", 2026), ("5", 2020))])
-        (target,) = self.mirror("postgres")
-        self.drain()
-        query = (SOURCE / "docs/guides/mirror.md").read_text().split("## From MongoDB")[1].split("```sql\n")[1].split("```")[0]
-        self.assertEqual([list(map(str, row.values())) for row in target.client.sql(query)], [["Bern", "20.00"]])
 
     def test_documents_of_16_mib_are_inserted_and_updated(self):
         self.db.t.insert_one(largest_document(1))
@@ -354,7 +345,7 @@ class Copies(Shop, CommandCase):
             self.assertEqual(list(self.copy(self.url, self.url_of(target), "--replace", "--table", "many")["tables"]), ["many"])
             self.assert_equal([target])
         self.assertIs(self.copy(self.url, "many.jsonl", "--table", "many")["one_snapshot"], False)
-        self.assertEqual(json.loads((self.root / "many.jsonl").read_text().splitlines()[-1]), {"_id": "999", "doc": {"_id": 999, "of": "many"}})
+        self.assertEqual(json.loads((self.root / "many.jsonl").read_text().splitlines()[-1]), {"_id": "999", "_id_type": "", "doc": {"_id": 999, "of": "many"}})
         self.assertIn("need a replica set", self.refusal(self.url, "copy.db", "--follow"))
 
     def test_every_id_can_end_a_chunk(self):

@@ -40,8 +40,13 @@ std::string in_place_key(const std::string& staging) {
   return "in place:" + staging;
 }
 
+// A document from MongoDB keeps its `_id`, unless that needs its type or could be taken for a key of several fields.
+bool is_mongodb_id(std::span<const Field> key) {
+  return key.size() == 2 && key[1].name == "_id_type" && key[1].value.text().empty() && !key[0].value.text().starts_with('{');
+}
+
 std::string document_id(std::span<const Field> key) {
-  std::string id(key.size() == 1 ? key[0].value.text() : "");
+  std::string id(key.size() == 1 || is_mongodb_id(key) ? key[0].value.text() : "");
   if (id.empty()) mirror::append_json_object(key, id);
   return id;
 }

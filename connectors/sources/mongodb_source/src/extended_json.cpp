@@ -15,14 +15,16 @@
 #include <sluice/base64.hpp>
 #include <sluice/json_writer.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
 #include <sluice/values/calendar.hpp>
+
+#include "connectors/lib/mongodb/document_table.hpp"
 
 namespace sluice::mongodb_source {
 namespace {
 
 constexpr int kNestingMax = 256;  // above the server's limit
 constexpr std::int64_t kDayMs = 86'400'000;
-constexpr std::int64_t kYear10000Ms = 253'402'300'800'000;
 constexpr std::uint32_t kFirstSupplementary = 0x10000;
 
 // The Java driver escapes the characters of all other Unicode categories.
@@ -65,6 +67,10 @@ void append_java_string(std::string_view text, std::string& out) {
   out += '"';
 }
 
+void append_plain_string(std::string_view text, std::string& out) {
+  is_utf8(text) ? append_json_string(text, out) : append_java_string(text, out);
+}
+
 // As Double.toString().
 std::string java_double(double number) {
   if (std::isnan(number)) return "NaN";
@@ -77,27 +83,32 @@ std::string java_double(double number) {
   return fmt::format("{}E{}", with_point(text.substr(0, exponent)), std::stoi(text.substr(exponent + 1)));
 }
 
-std::string iso_instant(std::int64_t unix_ms) {
+void append_instant(std::int64_t unix_ms, std::string& text) {
   const std::int64_t ms = ((unix_ms % kDayMs) + kDayMs) % kDayMs;
-  std::string text;
   values::append_finite_date((unix_ms / kDayMs) - (unix_ms % kDayMs < 0 ? 1 : 0), text);
   text += fmt::format(FMT_COMPILE("T{:02}:{:02}:{:02}.{:03}"), ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
   while (text.back() == '0') text.pop_back();
   if (text.back() == '.') text.pop_back();
-  return text + 'Z';
+  text += 'Z';
+}
+
+bool is_json_number(const bson_value_t& value) {
+  const bson_type_t type = value.value_type;
+  return type == BSON_TYPE_INT32 || type == BSON_TYPE_INT64 || (type == BSON_TYPE_DOUBLE && std::isfinite(value.value.v_double));
 }
 
 class ExtendedJsonWriter {
  public:
   ExtendedJsonWriter(JsonFormat format, Commas commas, std::string& out)
       : format_(format),
-        json_(out,
-              {.has_space_after_comma = commas == Commas::kSpaced, .has_space_after_colon = true, .append_string = append_java_string}) {}
+        json_(out, {.has_space_after_comma = commas == Commas::kSpaced,
+                    .has_space_after_colon = format != JsonFormat::kPlain,
+                    .append_string = format == JsonFormat::kPlain ? append_plain_string : append_java_string}) {}
 
   void write(const BsonValue& value, int depth) {
     const bson_type_t type = value.raw().value_type;
     if (type != BSON_TYPE_DOCUMENT && type != BSON_TYPE_ARRAY) {
-      scalar(value, depth);
+      if (format_ != JsonFormat::kPlain || !plain_scalar(value.raw())) scalar(value, depth);
       return;
     }
     if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
@@ -110,6 +121,14 @@ class ExtendedJsonWriter {
   }
 
  private:
+  // The text of these values needs no escapes.
+  bool plain_scalar(const bson_value_t& value) {
+    text_.clear();
+    if (!append_plain_scalar(value, text_)) return false;
+    is_json_number(value) ? json_.next_value() += text_ : ((json_.next_value() += '"') += text_) += '"';
+    return true;
+  }
+
   // Opens an object. The caller writes the tag's value and ends the object.
   JsonWriter& tag(std::string_view name) { return json_.begin_object().key(name); }
 
@@ -118,7 +137,7 @@ class ExtendedJsonWriter {
   }
 
   JsonWriter& typed_text(std::string_view name, std::string_view text) {
-    return format_ == JsonFormat::kSimplified ? json_.string(text) : tag(name).string(text).end_object();
+    return format_ >= JsonFormat::kSimplified ? json_.string(text) : tag(name).string(text).end_object();
   }
 
   JsonWriter& object_id(const bson_oid_t& id) {
@@ -134,8 +153,10 @@ class ExtendedJsonWriter {
   }
 
   JsonWriter& date(std::int64_t ms) {
-    if (format_ == JsonFormat::kSimplified || (format_ == JsonFormat::kRelaxed && ms >= 0 && ms < kYear10000Ms))
-      return typed_text("$date", iso_instant(ms));
+    if (format_ == JsonFormat::kSimplified || (format_ == JsonFormat::kRelaxed && ms >= 0 && ms < kYear10000Ms)) {
+      append_instant(ms, text_.erase());
+      return typed_text("$date", text_);
+    }
     tag("$date");
     return number("$numberLong", std::to_string(ms), format_ != JsonFormat::kLegacy).end_object();
   }
@@ -210,9 +231,44 @@ class ExtendedJsonWriter {
 
   JsonFormat format_;
   JsonWriter json_;
+  std::string text_;
 };
 
 }  // namespace
+
+bool append_plain_scalar(const bson_value_t& value, std::string& out) {
+  const auto& v = value.value;
+  switch (value.value_type) {
+    case BSON_TYPE_INT32:
+    case BSON_TYPE_INT64:
+      out += std::to_string(value.value_type == BSON_TYPE_INT32 ? v.v_int32 : v.v_int64);
+      return true;
+    case BSON_TYPE_DOUBLE:
+      std::isfinite(v.v_double) ? mongodb::append_double(v.v_double, out) : static_cast<void>(out += java_double(v.v_double));
+      return true;
+    case BSON_TYPE_DECIMAL128: {
+      std::array<char, BSON_DECIMAL128_STRING> text{};
+      bson_decimal128_to_string(&v.v_decimal128, text.data());
+      out += text.data();
+      return true;
+    }
+    case BSON_TYPE_OID:
+      values::append_hex({reinterpret_cast<const char*>(v.v_oid.bytes), sizeof v.v_oid.bytes}, out);
+      return true;
+    case BSON_TYPE_DATE_TIME:
+      append_instant(v.v_datetime, out);
+      return true;
+    case BSON_TYPE_BINARY:
+      if (mongodb::is_uuid(value)) {
+        mongodb::append_uuid(value, out);
+      } else {
+        out += base64_encode({reinterpret_cast<const char*>(v.v_binary.data), v.v_binary.data_len});
+      }
+      return true;
+    default:
+      return false;
+  }
+}
 
 std::string extended_json(const BsonValue& value, JsonFormat format, Commas commas) {
   std::string out;

@@ -11,7 +11,8 @@
 
 namespace sluice::mongodb_source {
 
-enum class JsonFormat : std::uint8_t { kRelaxed, kCanonical, kLegacy, kSimplified };
+// kPlain is kSimplified with `plain_values`. It is compact, and no format of the Java driver.
+enum class JsonFormat : std::uint8_t { kRelaxed, kCanonical, kLegacy, kSimplified, kPlain };
 constexpr auto enum_names(JsonFormat /*tag*/) {
   return std::to_array<EnumName<JsonFormat>>({{"relaxed", JsonFormat::kRelaxed},
                                               {"canonical", JsonFormat::kCanonical},
@@ -19,10 +20,14 @@ constexpr auto enum_names(JsonFormat /*tag*/) {
                                               {"simplified", JsonFormat::kSimplified}});
 }
 
+inline constexpr std::int64_t kYear10000Ms = 253'402'300'800'000;
+
 enum class Commas : bool { kSpaced, kBare };
 
 // A byte that is not UTF-8 becomes U+FFFD. Throws ConnectorError if the BSON is corrupt.
 [[nodiscard]] std::string extended_json(const BsonValue& value, JsonFormat format, Commas commas = Commas::kSpaced);
 void append_extended_json(const BsonValue& value, JsonFormat format, Commas commas, std::string& out);
+// Appends a number, ObjectId, date or binary value as kPlain spells it, without quotes. Returns false for any other value.
+[[nodiscard]] bool append_plain_scalar(const bson_value_t& value, std::string& out);
 
 }  // namespace sluice::mongodb_source

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,8 @@ struct Settings {
   std::string collection;
   std::vector<std::string> tables;
   std::vector<std::string> exclude_tables;
+  std::map<std::string, std::string> columns;
+  bool plain_values = false;
   bool snapshot_only = false;
   bool split_events = false;
   bool raw_bson = false;

@@ -18,6 +18,11 @@ void CaptureState::edit_tables(const std::function<void(Tables&)>& edit) {
   json.begin_object();
   for (const auto& [name, table] : edited.tables) {
     json.key(name).begin_object().key("id").string(table.id).key("version").number(table.version).key("since").number(table.since);
+    if (!table.columns.empty()) {
+      json.key("columns").begin_object();
+      for (const auto& [column, definition] : table.columns) json.key(column).string(definition);
+      json.end_object();
+    }
     json.key("phase").number(static_cast<int>(table.phase)).end_object();
   }
   json.end_object();
@@ -66,6 +71,7 @@ CaptureState CaptureState::decode(std::string_view text) {
                                           .version = table["version"].as_int64().value_or(0),
                                           .since = table["since"].as_int64().value_or(0),
                                           .phase = static_cast<Table::Phase>(phase)};
+      for (const JsonValue column : table["columns"]) tables[std::string(table.key())].columns.emplace(column.key(), column.text());
     }
   });
   const bool reads_unknown_table = !state.reading.empty() && !state.tables().contains(state.reading);

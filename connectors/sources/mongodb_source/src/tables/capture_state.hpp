@@ -27,6 +27,7 @@ struct CaptureState {
     std::int64_t version = 0;  // `commit` when its last snapshot began
     std::int64_t since = 0;    // that snapshot covers every change up to this cluster time
     Phase phase = Phase::kIncomplete;
+    std::map<std::string, std::string> columns = {};  // DocumentRows::definitions of that snapshot
   };
   using Tables = std::map<std::string, Table, std::less<>>;
 

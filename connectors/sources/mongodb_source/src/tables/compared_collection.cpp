@@ -10,23 +10,69 @@
 #include <sluice/compare/arguments.hpp>
 #include <sluice/values/bytes.hpp>
 
-#include "connectors/lib/mongodb/document_table.hpp"
 #include "table_settings.hpp"
 
 namespace sluice::mongodb_source {
 namespace {
 
-// Returns the value as the target's side of the comparison reads it. The result may point into `buffer`.
-std::string_view compared_value(const compare::Column& column, std::string_view text, std::string& buffer) {
+compare::Form compared_form(TypeKind kind) {
+  using enum TypeKind;
+  switch (kind) {
+    case kBool:
+      return compare::Form::kBool;
+    case kFloat:
+      return compare::Form::kFloat;
+    case kDouble:
+      return compare::Form::kDouble;
+    case kBinary:
+      return compare::Form::kBytes;
+    case kJson:
+      return compare::Form::kJson;
+    case kString:
+    case kUuid:
+      return compare::Form::kText;
+    default:
+      return kind >= kDate ? compare::Form::kTime : compare::Form::kNumber;
+  }
+}
+
+// A JSON column has a type of its own, because a target does not keep its text.
+std::vector<compare::Column> compared_columns(const std::vector<cdc::ColumnEntry>& entries) {
+  std::vector<compare::Column> columns;
+  for (const cdc::ColumnEntry& entry : entries) {
+    const Type type = type_of_postgres(entry.type.type, entry.type.modifier);
+    columns.push_back({.name = entry.name,
+                       .form = compared_form(type.kind),
+                       .type = type.kind == TypeKind::kJson ? "document"
+                               : entry.key                  ? "text"
+                                                            : format_type(type)});
+  }
+  return columns;
+}
+
+void replace_nul(bool is_json, std::string& text) {
   constexpr std::string_view kNul = "\\u0000";
-  if (column.name == mongodb::kJsonColumn && column.replaces_nul && text.find(kNul) != std::string_view::npos) {
-    buffer = text;
-    for (std::size_t at = buffer.find('\\'); at != std::string::npos; at = buffer.find('\\', at + 2)) {
-      if (buffer.compare(at, kNul.size(), kNul) == 0) buffer.replace(at, kNul.size(), "\\u2400");
-    }
+  if (!is_json) {
+    std::string replaced;
+    for (const char c : text) c == '\0' ? replaced += "\u2400" : replaced += c;
+    text = std::move(replaced);
+    return;
+  }
+  for (std::size_t at = text.find('\\'); at != std::string::npos; at = text.find('\\', at + 2)) {
+    if (text.compare(at, kNul.size(), kNul) == 0) text.replace(at, kNul.size(), "\\u2400");
+  }
+}
+
+// Returns the value as the target's side of the comparison reads it. The result may point into `buffer`.
+std::string_view compared_value(const compare::Column& column, bool is_json, std::string_view text, std::string& buffer) {
+  if (column.replaces_nul && (is_json ? text.find("\\u0000") : text.find('\0')) != std::string_view::npos) {
+    replace_nul(is_json, buffer = text);
     text = buffer;
   }
-  if (column.key || column.form == compare::Form::kJson || text.size() < compare::kLongValueBytes) return text;
+  const bool is_bytes = column.form == compare::Form::kBytes;
+  const bool may_be_hashed = !column.key && (is_bytes || column.form == compare::Form::kText || column.form == compare::Form::kPadded);
+  if (!may_be_hashed || (is_bytes ? (text.size() / 2) - 1 : text.size()) < compare::kLongValueBytes) return text;
+  if (is_bytes && values::decode_hex(text.substr(2), buffer.erase())) text = buffer;
   std::array<unsigned char, SHA256_DIGEST_LENGTH> digest{};
   SHA256(reinterpret_cast<const unsigned char*>(text.data()), text.size(), digest.data());
   buffer.clear();
@@ -36,28 +82,27 @@ std::string_view compared_value(const compare::Column& column, std::string_view 
 
 }  // namespace
 
-ComparedCollection::ComparedCollection(const Settings& settings, Database& database, std::string name)
-    : database_(database), name_(std::move(name)), rows_(settings) {
+ComparedCollection::ComparedCollection(const Settings& settings, Database& database, DocumentRows& rows, std::string name)
+    : database_(database), name_(std::move(name)), rows_(rows), columns_(compared_columns(rows.columns(name_))) {
   if (name_.find('\0') != std::string::npos || !selects_collection(settings, name_))
     compare::reject_request(fmt::format("the collection {} is not captured", name_));
 }
 
-std::vector<compare::Column> ComparedCollection::columns() const {
-  const std::string_view document = rows_.document_column();
-  return {{.name = std::string(mongodb::kKeyColumn), .type = "text"},
-          {.name = std::string(document),
-           .form = document == mongodb::kJsonColumn ? compare::Form::kJson : compare::Form::kText,
-           .type = "document"}};
-}
-
 std::optional<compare::Column> ComparedCollection::column_for(const compare::Column& source) const {
-  const std::vector<compare::Column> all = columns();
-  const auto found = std::ranges::find(all, source.name, &compare::Column::name);
-  return found == all.end() ? std::nullopt : std::optional(*found);
+  const auto found = std::ranges::find(columns_, source.name, &compare::Column::name);
+  return found == columns_.end() ? std::nullopt : std::optional(*found);
 }
 
 std::optional<compare::KeyIndex> ComparedCollection::find_index(const std::vector<std::string>& key) {
-  return key.size() == 1 && key.front() == mongodb::kKeyColumn ? std::optional(compare::KeyIndex{.columns = key}) : std::nullopt;
+  return key == rows_.key_columns() ? std::optional(compare::KeyIndex{.columns = key}) : std::nullopt;
+}
+
+void ComparedCollection::select(const std::vector<compare::Column>& columns, const compare::KeyIndex& /*index*/) {
+  selected_.clear();
+  for (const compare::Column& column : columns) {
+    const auto own = std::ranges::find(columns_, column.name, &compare::Column::name);
+    selected_.push_back({column, static_cast<std::size_t>(own - columns_.begin()), own->form == compare::Form::kJson});
+  }
 }
 
 void ComparedCollection::read_in_key_order(const compare::Key& /*after*/, const compare::Key& /*through*/, std::size_t /*limit*/,
@@ -69,9 +114,12 @@ void ComparedCollection::visit_documents(const std::vector<BsonValue>& documents
   std::vector<std::string> buffers(selected_.size());
   std::vector<std::optional<std::string_view>> values(selected_.size());
   for (const BsonValue& document : documents) {
-    const cdc::Tuple& row = rows_.row(key_of(document), document);
-    for (std::size_t i = 0; i < selected_.size(); ++i)
-      values[i] = compared_value(selected_[i], row[selected_[i].name == mongodb::kKeyColumn ? 0 : 1].text, buffers[i]);
+    const cdc::Tuple& row = rows_.row(name_, key_of(document), document);
+    for (std::size_t i = 0; i < selected_.size(); ++i) {
+      const auto& [column, cell, is_json] = selected_[i];
+      values[i].reset();
+      if (row[cell].kind != cdc::Cell::Kind::kNull) values[i] = compared_value(column, is_json, row[cell].text, buffers[i]);
+    }
     visit({.values = values});
   }
 }
@@ -85,7 +133,7 @@ compare::Key ComparedCollection::read_unordered(const compare::Key& cursor, std:
 bool ComparedCollection::find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) {
   std::vector<std::string> valid;
   for (const compare::Key& key : keys) {
-    if (mongodb::id_of_key(key.at(0))) valid.push_back(key.front());
+    if (std::optional<std::string> found = rows_.key_of_row(key)) valid.push_back(*std::move(found));
   }
   for (Cursor cursor = database_.find(name_, valid); !cursor.has_ended();) visit_documents(cursor.next(), visit);
   return true;

@@ -7,6 +7,7 @@
 
 #include <sluice/values/bytes.hpp>
 
+#include "column_declaration.hpp"
 #include "connectors/lib/mongodb/document_table.hpp"
 #include "connectors/lib/mongodb/id_order.hpp"
 #include "definitions.hpp"
@@ -77,6 +78,7 @@ Catalog Database::catalog() {
     if (selects_collection(settings_, name)) cdc::add_condition(found.conditions, name, problem, Severity::kWarning);
   };
   std::ranges::for_each(settings_.tables, expect);
+  for (const auto& [collection, columns] : parse_columns(settings_.columns)) expect(collection);
   if (!settings_.collection.empty()) expect(settings_.collection);
   if (found.ids.empty() && found.unreadable.empty() && found.conditions.empty()) {
     const cdc::Problem problem{"mongodb.no_collection", fmt::format("the database {} has no collection to copy", name_),

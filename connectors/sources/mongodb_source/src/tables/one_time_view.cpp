@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "one_time_view.hpp"
 
+#include <numeric>
+
 namespace sluice::mongodb_source {
 
 cdc::SnapshotView::Listing OneTimeView::list() {
@@ -9,7 +11,7 @@ cdc::SnapshotView::Listing OneTimeView::list() {
   for (const auto& [name, id] : catalog_.ids) tables_.push_back({.id = name, .label = name, .container = database_.name(), .name = name});
   for (const auto& [name, problem] : catalog_.unreadable)
     tables_.push_back({.id = name, .label = name, .container = database_.name(), .name = name, .problem = problem});
-  return {.scope = rows_.layout(), .position = context_.wall_us() / 1000, .tables = tables_, .conditions = catalog_.conditions};
+  return {.scope = rows_.scope(), .position = context_.wall_us() / 1000, .tables = tables_, .conditions = catalog_.conditions};
 }
 
 cdc::SnapshotView::Listing OneTimeView::begin(const std::set<std::string>& ids) {
@@ -25,15 +27,18 @@ cdc::SnapshotView::Layout OneTimeView::select(std::size_t table, std::int64_t /*
   collection_ = tables_.at(table).name;
   cdc::TableInfo info = rows_.info(collection_, catalog_.ids.at(collection_));
   info.definition = catalog_.definitions[collection_];
-  return {.rows = rows_.format(),
+  std::vector<std::size_t> key(rows_.key_columns().size());
+  std::iota(key.begin(), key.end(), 0);
+  return {.rows = rows_.format(collection_),
           .topic = DocumentRows::topic(database_.name(), collection_),
           .info = std::move(info),
           .source = rows_.source(collection_, /*is_snapshot=*/true),
-          .key = {0}};
+          .key = std::move(key)};
 }
 
 void OneTimeView::open(const Key& after) {
-  last_key_ = after.empty() ? "" : after.front();
+  last_key_ = after.empty() ? "" : rows_.key_of_row(after).value_or("");
+  if (after.empty()) rows_.resolve_misfits(collection_, rows_.definitions(collection_));
   chunk_.clear();
   next_ = 0;
 }
@@ -48,7 +53,7 @@ bool OneTimeView::next(cdc::Tuple& row) {
     last_key_ = key_of(chunk_.back());
   }
   const BsonValue& document = chunk_[next_++];
-  row = rows_.row(key_of(document), document);
+  row = rows_.row(collection_, key_of(document), document);
   return true;
 }
 

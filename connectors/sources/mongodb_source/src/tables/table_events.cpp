@@ -50,6 +50,9 @@ void TableEvents::renew_position() {
 void TableEvents::start(std::string token, Landmark landmark) {
   state_.landmark = std::move(landmark);
   state_.token = std::move(token);
+  for (const CaptureState before = state_; const auto& [name, table] : before.tables()) {
+    if (table.columns != rows_.definitions(name)) invalidate(name);
+  }
   renew_position();
   // A repeated row may have changed since. A sink that has put off building its key builds it at any marker, and then replaces such rows.
   if (!state_.reading.empty()) mark(state_.reading, cdc::Marker::Kind::kSchema);
@@ -71,7 +74,7 @@ const cdc::EventTable& TableEvents::describe(const std::string& name, bool is_sw
   if (const auto found = described_.find(name); found != described_.end()) return found->second;
   const CaptureState::Table& table = state_.tables().at(name);
   cdc::EventTable events{
-      .rows = rows_.format(),
+      .rows = rows_.format(name),
       .topic = DocumentRows::topic(state_.database, name),
       .label = name,
       .on_refusal = [name](const std::string&, std::string_view cause, std::string_view) { throw_too_large(name, cause); },
@@ -155,9 +158,10 @@ void TableEvents::begin_snapshot(const std::string& name, const Catalog& catalog
   const bool is_swapped = std::ranges::any_of(state_.tables(), [&](const auto& former) {
     return former.second.id == id && former.first != name && catalog.ids.contains(former.first);
   });
+  rows_.resolve_misfits(name, state_.tables().at(name).columns);
   state_.edit_tables([&](Tables& tables) {
     std::erase_if(tables, [&](const auto& former) { return former.second.id == id && former.first != name; });
-    tables[name] = {.id = id, .version = state_.commit, .since = since};
+    tables[name] = {.id = id, .version = state_.commit, .since = since, .columns = rows_.definitions(name)};
   });
   state_.reading = name;
   state_.cursor.clear();
@@ -173,7 +177,7 @@ void TableEvents::begin_snapshot(const std::string& name, const Catalog& catalog
 
 const cdc::Tuple& TableEvents::row(const std::string& name, std::string key, const BsonValue& document) {
   try {
-    return rows_.row(std::move(key), document);
+    return rows_.row(name, std::move(key), document);
   } catch (const RecordError& error) {
     throw_too_large(name, error.what());
   }
@@ -222,7 +226,7 @@ void TableEvents::put(const std::string& name, char op, std::string key, const B
 }
 
 void TableEvents::remove(const std::string& name, std::string key, std::int64_t time_us) {
-  change(name, 'd', {.before = &rows_.key_row(std::move(key)), .before_is_key = true}, time_us);
+  change(name, 'd', {.before = &rows_.key_row(name, std::move(key)), .before_is_key = true}, time_us);
 }
 
 }  // namespace sluice::mongodb_source

@@ -8,6 +8,8 @@
 #include <array>
 #include <utility>
 
+#include "column_declaration.hpp"
+
 namespace sluice::mongodb_source {
 namespace {
 
@@ -27,6 +29,10 @@ void bind_table_settings(Binding<Settings>& b) {
              "Collections of a mirror, as names or patterns with `*`. Empty selects all.");
   b.optional("exclude_tables", &Settings::exclude_tables, {}, {.min = 0, .max = 10'000},
              "Collections that a mirror leaves out, as names or patterns.");
+  b.optional("columns", &Settings::columns, {}, {.min = 0, .max = 10'000},
+             R"(Typed columns of a mirror's tables, such as `"orders.city" = "string from customer.city"`.)");
+  b.optional("plain_values", &Settings::plain_values, false,
+             "With the format `simplified`, a new mirror spells a value the same in `_id` and `doc`, and adds `_id_type` to the key.");
   b.optional("snapshot_only", &Settings::snapshot_only, false,
              "Read each collection of a mirror once, and capture no changes. It also reads a standalone server.");
   b.optional("split_events", &Settings::split_events, false,
@@ -39,6 +45,8 @@ void validate_table_settings(const Settings& settings) {
   if (!settings.sends_tables()) {
     return refuse_settings({{"tables", !settings.tables.empty()},
                             {"exclude_tables", !settings.exclude_tables.empty()},
+                            {"columns", !settings.columns.empty()},
+                            {"plain_values", settings.plain_values},
                             {"snapshot_only", settings.snapshot_only},
                             {"split_events", settings.split_events},
                             {"raw_bson", settings.raw_bson}},
@@ -55,6 +63,12 @@ void validate_table_settings(const Settings& settings) {
   const std::string database = mirrored_database(settings);
   if (database.empty() || database == "admin" || database == "config" || database == "local")
     throw ConfigError("/database", "a mirror needs one database, other than admin, config and local", "Set `database`.");
+  for (const auto& [collection, columns] : parse_columns(settings.columns)) {
+    if (!selects_collection(settings, collection)) {
+      throw ConfigError("/columns", fmt::format("`columns` names the collection {}, which the source does not read", collection),
+                        "Remove its columns, or select it.");
+    }
+  }
 }
 
 std::string mirrored_database(const Settings& settings) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "table_source.hpp"
 
+#include <sluice/compare/batch.hpp>
 #include <sluice/json_writer.hpp>
 
 #include "compared_collection.hpp"
@@ -23,20 +24,47 @@ std::string check_catalog(Database& database) {
   return check.json();
 }
 
+bool keeps_earlier_spelling(std::string_view state) {
+  const std::optional<cdc::OneTimeState> one_time = cdc::OneTimeState::decode(state);
+  return DocumentRows::lacks_plain_values(one_time ? one_time->job->scope : CaptureState::decode(state).layout);
+}
+
+// A comparison has no access to the state. Its columns come from the action `tables`, and so tell the mirror's spelling.
+bool compares_plain_values(const ActionRequest& request) {
+  JsonDocument document;
+  const JsonValue arguments = document.parse(request.arguments);
+  bool found = false;
+  for (const JsonValue name : arguments["key"]) found = found || name.text() == mongodb::kKeyTypeColumn;
+  for (const JsonValue column : arguments["columns"]) found = found || column["name"].text() == mongodb::kKeyTypeColumn;
+  return found;
+}
+
+std::string compare_collection(const Settings& settings, const Context& context, Database& database, const ActionRequest& request) {
+  if (compare::is_batch(request)) {
+    return compare::respond_to_batch(context, request,
+                                     [&](const ActionRequest& one) { return compare_collection(settings, context, database, one); });
+  }
+  DocumentRows rows(settings, compares_plain_values(request), /*context=*/nullptr);
+  return compare::act_on_source(context, request, [&](const std::string& /*schema*/, const std::string& name) {
+    return std::make_unique<ComparedCollection>(settings, database, rows, name);
+  });
+}
+
 }  // namespace
 
 TableSource::TableSource(const Settings& settings, Context& context)
     : settings_(settings), context_(context), emitter_settings_(emitter_settings(settings)) {}
 
 void TableSource::open(std::optional<std::string_view> state) {
-  if (!settings_.snapshot_only) return capture_.emplace(settings_, emitter_settings_, context_, rows_, state).open();
-  const auto view = [this] { return std::make_unique<OneTimeView>(settings_, context_, rows_); };
+  rows_.emplace(settings_, settings_.plain_values && !(state && keeps_earlier_spelling(*state)), &context_);
+  if (!settings_.snapshot_only) return capture_.emplace(settings_, emitter_settings_, context_, *rows_, state).open();
+  const auto view = [this] { return std::make_unique<OneTimeView>(settings_, context_, *rows_); };
   one_time_.emplace(emitter_settings_, context_, cdc::OneTimeRead::Database{"mongodb", kActionDialect, view, /*has_snapshots=*/false})
       .open(state);
 }
 
 void TableSource::poll(const PollRequest& request, SourceWriter& writer) {
-  rows_.limit_records(request.max_record_bytes);
+  rows_->limit_records(request.max_record_bytes);
   one_time_ ? one_time_->poll(request, writer) : capture_->poll(request, writer);
 }
 
@@ -58,11 +86,15 @@ std::string TableSource::request_snapshot(const ActionRequest& request) {
     capture_->request_snapshots({names.begin(), names.end()});
     return cdc::snapshot_response(names);
   }
-  const auto valid_key = [](std::size_t /*column*/, JsonValue key) {
-    return mongodb::id_of_key(key.text()) ? std::optional<std::string>(key.text()) : std::nullopt;
+  const auto text_of = [](std::size_t /*column*/, JsonValue value) {
+    return value.exists() ? std::optional<std::string>(value.text()) : std::nullopt;
   };
   std::vector<std::string> keys;
-  for (const auto& key : wanted.keys(names.front(), {std::string(mongodb::kKeyColumn)}, valid_key)) keys.push_back(key.front());
+  for (const auto& values : wanted.keys(names.front(), rows_->key_columns(), text_of)) {
+    std::optional<std::string> key = rows_->key_of_row(values);
+    if (!key) throw RecordError("mongodb.action", "a key is not that of any document", {.hint = "Write each key as in the records."});
+    keys.push_back(*std::move(key));
+  }
   for (const std::string& name : names) capture_->request_documents(name, keys);
   return cdc::snapshot_response(names);
 }
@@ -71,12 +103,8 @@ std::string TableSource::list_tables() {
   const std::string database = mirrored_database(settings_);
   std::vector<cdc::ListedTable> tables;
   for (const auto& [name, id] : capture_->refresh_catalog().ids) {
-    tables.push_back(
-        {.schema = "",
-         .name = name,
-         .topic = DocumentRows::topic(database, name),
-         .state = capture_->table_state(name),
-         .columns = {{.name = std::string(mongodb::kKeyColumn), .key = true}, {.name = std::string(rows_.document_column())}}});
+    tables.push_back({.schema = "", .name = name, .topic = DocumentRows::topic(database, name), .state = capture_->table_state(name)});
+    for (const cdc::ColumnEntry& column : rows_->columns(name)) tables.back().columns.push_back({.name = column.name, .key = column.key});
   }
   return cdc::tables_response(tables);
 }
@@ -92,9 +120,7 @@ std::string TableSource::act_detached(const Settings& settings, const Context& c
   }
   if (request.name == compare::kCatalog.name) return check_catalog(database);
   database.catch_up();
-  return compare::act_on_source(context, request, [&](const std::string& /*schema*/, const std::string& name) {
-    return std::make_unique<ComparedCollection>(settings, database, name);
-  });
+  return compare_collection(settings, context, database, request);
 }
 
 std::string TableSource::refuse_action() {

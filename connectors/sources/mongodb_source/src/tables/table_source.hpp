@@ -49,7 +49,7 @@ class TableSource {
   const Settings& settings_;
   Context& context_;
   const cdc::CaptureSettings emitter_settings_;
-  DocumentRows rows_{settings_};
+  std::optional<DocumentRows> rows_;
   std::optional<cdc::OneTimeRead> one_time_;
   std::optional<Capture> capture_;
 };
