@@ -5,6 +5,9 @@ The copy goes from a replica set of one member to a standalone server, and its t
 For the capture, each reader stores a position, and then drains the same backlog alone. Debezium runs on a Connect worker and writes to a
 broker, without schemas. Sluice writes to its log with fsync. Both clocks start after a fifth of the events. Every event is checked.
 
+`--only columns` measures a copy and a capture into PostgreSQL, without declared columns and with ten. Each time is that of a whole command,
+and the target's sums check it. `--baseline` adds another build without columns. This part does not need Connect.
+
 Needs /usr/bin/python3, tests/servers/mongodb/install.sh and tests/servers/connect/install.sh.
 """
 import argparse
@@ -26,13 +29,18 @@ from tests.bench.tables.costs import Service, cpu_seconds, peak_mib
 from tests.servers.connect.rig import DEBEZIUM_MONGODB, Connect
 from tests.servers.mongodb.adapter import PROGRAMS
 from tests.servers.mongodb.deployments import Deployment, Process
-from tests.support.connector_files import connector_file
+from tests.support.connector_files import connector_file, job_section
 from tests.support.daemon import Daemon
+from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
 
 COPY_AIM, CAPTURE_AIM, MEMORY_AIM_MIB = 0.7, 2, 150
 TIMEOUT_S = 1800
 TOPIC = "bench.shop.changes"
+COLUMNS_AIM = 1.2  # the time with ten columns, against the time without
+TEN_COLUMNS = {"n": "int64", "name": "string from customer.name", "city": "string from customer.city", "email": "string from customer.email",
+               "placed": "timestamptz", "total": "decimal(12,2)", "paid": "boolean", "sku": "string from items.0.sku",
+               "quantity": "int32 from items.0.count", "price": "double from items.1.price"}
 
 
 class Result(NamedTuple):
@@ -242,15 +250,97 @@ def compare_captures(build: Path, server: Process, changes: int) -> None:
         report(f"{name}, {changes:,} changes", result, "" if result is results[0] else against(result, results[0], CAPTURE_AIM))
 
 
+class Variant(NamedTuple):
+    name: str
+    build: Path
+    columns: dict[str, str]
+
+
+class Tables:
+    """Copies and mirrors one collection into PostgreSQL. The variants take turns in each round."""
+
+    def __init__(self, server: Process, postgres: Postgres, variants: Sequence[Variant], rounds: int) -> None:
+        self.server, self.postgres, self.variants = server, postgres, variants
+        self.turns = [variant for _ in range(rounds) for variant in variants]
+
+    def source(self, name: str) -> tuple[str, Any]:
+        url = f"mongodb://{self.server.address}/{name}"
+        return url, pymongo.MongoClient(url)[name]
+
+    def target(self, name: str) -> str:
+        self.postgres.sql("postgres", f"CREATE DATABASE {name}")
+        return self.postgres.uri(name)
+
+    def measure(self, command: Sequence[Any], variant: Variant, collection: Any, target: str) -> tuple[float, float]:
+        """Returns the seconds of the command and of its CPU. It checks the target and drops it."""
+        began = time.monotonic()
+        _, status, usage = os.wait4(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).pid, 0)
+        seconds = time.monotonic() - began
+        (wanted,) = collection.aggregate([{"$group": {"_id": 0, "rows": {"$sum": 1}, "n": {"$sum": "$n"}, "paid": {"$sum": {"$toInt": "$paid"}}}}])
+        n, paid = ("n", "paid") if variant.columns else ("(doc->>'n')::bigint", "(doc->>'paid')::boolean")
+        found = self.postgres.sql(target, f"SELECT count(*), sum({n}), sum({paid}::int) FROM {collection.name}")
+        if status or found != f"{wanted['rows']}|{wanted['n']}|{wanted['paid']}":
+            raise SystemExit(f"{variant.name} has failed: {status}, {found}, {wanted}")
+        self.postgres.sql("postgres", f"DROP DATABASE {target}")
+        return seconds, usage.ru_utime + usage.ru_stime
+
+    def report(self, job: str, count: int, times: Sequence[tuple[float, float]]) -> None:
+        medians = [[*map(statistics.median, zip(*times[n::len(self.variants)], strict=True))] for n in range(len(self.variants))]
+        for variant, (seconds, cpu) in zip(self.variants, medians, strict=True):
+            ratio = seconds / medians[0][0]
+            aim = f"; at most {COLUMNS_AIM}: {'met' if ratio <= COLUMNS_AIM else 'missed'}" if variant.columns else ""
+            print(f"| {job}, {variant.name} | {count / seconds:,.0f}/s | {cpu / count * 1e6:.1f} µs | | | {ratio:.2f} times as long{aim} |", flush=True)
+
+    def compare_copies(self, documents: int) -> None:
+        url, db = self.source("copied")
+        add_orders(db, "orders", 0, documents)
+        self.server.admin("fsync")
+        times = []
+        for variant in self.turns:
+            columns = json.dumps({f"orders.{name}": column for name, column in variant.columns.items()})
+            options = ["--source-option", f"columns={columns}"] if variant.columns else []
+            times.append(self.measure([variant.build / "bin/sluice", "copy", url, self.target("copied"), *options], variant, db.orders, "copied"))
+        self.report(f"Copy of {documents:,} documents into PostgreSQL", documents, times)
+
+    def compare_captures(self, changes: int) -> None:
+        url, db = self.source("shop")
+        db.changes.create_index("n")
+        add_orders(db, "changes", 0, changes * 4 // 10)
+        with contextlib.ExitStack() as stack:
+            daemons = [stack.enter_context(Daemon(variant.build)) for variant in self.turns]
+            for n, (variant, daemon) in enumerate(zip(self.turns, daemons, strict=True)):
+                settings = {"columns": {f"changes.{name}": column for name, column in variant.columns.items()}} if variant.columns else {}
+                daemon.deploy("shop", "edition = 4\n" + job_section("source", "mongodb_source", url=url, **settings) +
+                              job_section("sink", "postgres_sink", url=self.target(f"mirror{n}")))
+                daemon.cli("run", "--until-drained")
+            write_backlog(db, changes)
+            self.server.admin("fsync")
+            times = [self.measure(daemon.command_line("run", "--until-drained"), variant, db.changes, f"mirror{n}")
+                     for n, (variant, daemon) in enumerate(zip(self.turns, daemons, strict=True))]
+        self.report(f"Capture of {changes:,} changes into PostgreSQL", changes, times)
+
+
+def compare_columns(options: argparse.Namespace) -> None:
+    variants = [Variant("no columns", options.build, {}), Variant("ten columns", options.build, TEN_COLUMNS)]
+    if options.baseline:
+        variants.append(Variant("baseline", options.baseline, {}))
+    with Deployment() as deployment:
+        os.environ["XDG_STATE_HOME"] = deployment.enter_context(tempfile.TemporaryDirectory(prefix="sluice-bench-"))
+        tables = Tables(deployment.replica_set("rs", 1)[0], deployment.enter_context(Postgres(fsync="on")), variants, options.rounds)
+        tables.compare_copies(options.documents)
+        tables.compare_captures(options.changes // 1000 * 1000)
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("build", type=Path)
-    parser.add_argument("--only", choices=("copy", "memory", "capture"), action="append", help="`memory` copies ten times the documents")
+    parser.add_argument("--only", choices=("copy", "memory", "capture", "columns"), action="append", help="`memory` copies ten times the documents")
     parser.add_argument("--documents", type=int, default=200_000)
     parser.add_argument("--changes", type=int, default=200_000, help="a multiple of 1000")
-    parser.add_argument("--rounds", type=int, default=3, help="of the copy")
+    parser.add_argument("--rounds", type=int, default=3, help="of the copy and of `columns`")
+    parser.add_argument("--baseline", type=Path, help="another build directory, for `columns`")
     options = parser.parse_args()
-    parts = options.only or ("copy", "memory", "capture")
+    parts = options.only or ("copy", "memory", "capture", "columns")
     print("| Job | Rate | CPU of the tool | CPU of MongoDB | Peak memory | Aim |\n|---|---|---|---|---|---|")
     # A child's peak memory is at least its parent's, so the copies run before the capture's events have filled this process.
     if "copy" in parts or "memory" in parts:
@@ -266,6 +356,8 @@ def main() -> None:
         with Deployment() as deployment:
             (source,) = deployment.replica_set("rs", 1)
             compare_captures(options.build, source, options.changes // 1000 * 1000)
+    if "columns" in parts:
+        compare_columns(options)
 
 
 if __name__ == "__main__":
