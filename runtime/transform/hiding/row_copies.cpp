@@ -224,7 +224,15 @@ bool hides_in_document(const HidingStep& step) {
 
 bool needs_json_document(std::span<const Value> steps, std::size_t index) {
   const auto step = HidingStep::read(steps, index);
-  return (step && hides_in_document(*step)) || settings_mention(steps[index], "after.doc");
+  const auto names_document = [](const Field& setting) {
+    // `rename_fields` and `cast` have their paths as keys.
+    const auto is_path = [](const Field& entry) { return settings_mention(Value::string(entry.name), "after.doc"); };
+    // A jq program can spell the path in many ways, or search every level.
+    const auto has_word = [&](std::string_view word) { return settings_mention(setting.value, word); };
+    return has_word("after.doc") || std::ranges::any_of(setting.value.fields(), is_path) ||
+           (setting.name == "program" && std::ranges::any_of(std::array{"doc", "walk", "recurse", "paths", ".."}, has_word));
+  };
+  return (step && hides_in_document(*step)) || std::ranges::any_of(steps[index].fields(), names_document);
 }
 
 bool has_nested_field(Value payload, std::string_view name, Arena& arena) {

@@ -253,14 +253,16 @@ class Jobs(Shop):
         self.db.t.insert_many([{"_id": 1, "email": "ann@example.com"}, {"_id": 2}])
         target = Target("mongodb", self.daemon)
         mask = [{"type": "mask", "fields": ["after.doc.email"]}]
-        for steps in mask, [{"type": "mask", "fields": ["."], "pattern": "ann@"}], [{"type": "jq", "program": "del(.after.doc.email)"}]:
+        programs = "del(.after.doc.email)", 'del(.after["doc"].email)', "del(..|.email?)", 'walk(if type == "object" then del(.email) else . end)'
+        for steps in (mask, [{"type": "mask", "fields": ["."], "pattern": "ann@"}], [{"type": "rename_fields", "fields": {"after.doc.email": "x"}}],
+                      *([{"type": "jq", "program": each}] for each in programs)):
             self.job(target, transforms=steps)
             self.assertIn("`raw_bson = false`", self.daemon.cli("check", code=5))
         self.daemon.deploy("mongodb", "edition = 3\n" + job_section("source", "mongodb_source", **self.source) +
                            job_section("sink", "mongodb_sink", **target.client.settings(), transforms=mask))
         self.assertIn("`raw_bson = false`", self.drain(code=1))
         self.assertEqual(target.client.tables(), [])
-        self.job(target, transforms=[{"type": "delete_fields", "fields": ["ts_ms"]}])
+        self.job(target, transforms=[{"type": "delete_fields", "fields": ["ts_ms"]}, {"type": "jq", "program": "del(.ts_ms)"}])
         self.daemon.cli("check")
         self.job(target, transforms=mask, raw_bson=False)
         self.drain()
