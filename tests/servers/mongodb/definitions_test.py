@@ -82,6 +82,7 @@ class Definitions(Shop, CommandCase):
                              storageEngine={"wiredTiger": {"configString": "block_compressor=zstd"}})
         db.empty.create_index("a", unique=True)
         db.create_collection("emails", viewOn="users", pipeline=[{"$match": {"email": "7@A"}}, {"$project": {"email": 1}}], collation=CASELESS)
+        db.create_collection("latest", viewOn="log", pipeline=[{"$sort": {"n": -1, "_id": 1}}, {"$limit": 1}])
         db.create_collection("a_view_of_a_view", viewOn="emails", pipeline=[{"$count": "n"}], collation=CASELESS)
 
     def assert_copied(self, *arguments):

@@ -139,6 +139,8 @@ std::int64_t DefinitionWriter::count(const std::string& name) {
 
 // A rebuild fills a staging collection that has more options, and renames it over the collection.
 bool DefinitionWriter::begin_rebuild(Collection& collection, std::span<const char* const> added_options) {
+  const std::string staging = target_.staging_name(collection.name);
+  if (database_.has(staging)) database_.drop(staging);
   const std::optional<Document> stored = listed(collection.name);
   const Document statistics = database_.client().try_command(single("collStats", collection.name));
   std::optional<Document> indexes = statistics.child("indexSizes");
@@ -154,10 +156,7 @@ bool DefinitionWriter::begin_rebuild(Collection& collection, std::span<const cha
   }
   Document options = stored->child("options").value_or(Document());
   add_fields(options, collection.wanted, added_options);
-  const std::string staging = target_.staging_name(collection.name);
-  std::optional<std::string> refusal = refusal_of(single("drop", staging));
-  if (database_.has(staging) && refusal) return false;
-  refusal = refusal_of(command_with("create", staging, options));
+  const std::optional<std::string> refusal = refusal_of(command_with("create", staging, options));
   if (refusal) collection.refusal = *refusal;
   return !refusal;
 }
@@ -210,7 +209,7 @@ void DefinitionWriter::add_cap(Collection& collection, const Document& order) {
   if (is_in_order && count(staging) == count(collection.name)) return end_rebuild(collection);
   if (begin_rebuild(collection, kCapOptions) && fill_rebuild(collection, {})) end_rebuild(collection);
   left_out_.push_back(fmt::format("the insertion order of {}, because {}", collection.name,
-                                  collection.refusal.empty() ? "the source no longer lists every copied document" : collection.refusal));
+                                  collection.refusal.empty() ? "the source has changed, or cannot list its order" : collection.refusal));
 }
 
 void DefinitionWriter::add_later_options(Collection& collection, const Document& stored) {
