@@ -35,7 +35,11 @@ def of(collection, columns):
 
 
 def table_of(target, name):
-    return next(each for each in target.client.tables() if each == name or each.endswith("." + name))
+    if target.system != "opensearch":
+        return name
+    # After a reload, the name is an alias.
+    indexes = target.client.call("GET", f"{target.name}.*/_alias")
+    return next(each for index, found in indexes.items() for each in (index, *found["aliases"]) if each.endswith("." + name))
 
 
 def values(target, table, *columns):
@@ -54,6 +58,7 @@ class Case(Shop):
 
     def assert_verified(self, targets):
         for target in targets:
+            self.await_streaming(target.system, *self.db.list_collection_names())
             for table in self.verify(target.system)["tables"]:
                 self.assertEqual((table["result"], table.get("skipped_columns", [])), ("equal", []), (target.system, table))
 
@@ -62,7 +67,7 @@ class Case(Shop):
 
     def check_types(self, *systems):
         """Two orders arrive in the snapshot and two as changes. One of each pair ends without its fields."""
-        self.db.orders.insert_many([{"_id": 1, **ORDER}, {"_id": 2, "customer": "unknown", "items": None, "paid": None}])
+        self.db.orders.insert_many([{"_id": 1, **ORDER}, {"_id": 2, "customer": {}, "items": None, "paid": None}])
         targets = self.declared(of("orders", TYPES), *systems)
         self.drain()
         self.db.orders.insert_many([{"_id": 3, **ORDER}, {"_id": 4, **ORDER}])
@@ -125,11 +130,11 @@ class Sql(Case):
         columns = {f"c{n}": kind for n, kind in enumerate(misfits)} | {"each": "int32 from list.n"}
         document = {f"c{n}": value for n, value in enumerate(misfits.values())} | {"list": [{"n": 1}], "price": 1.239, "at": PLACED, "nan": math.nan}
         self.db.t.insert_one(document | {"text": "a\0b"})
-        others = {"price": "decimal(4,2)", "at": "date", "nan": "decimal", "text": "string"}
+        others = {"price": "decimal(4,2)", "at": "date", "nan": "decimal", "text": "string", "absent": "int32 from price.n"}
         (target,) = self.declared(of("t", columns | others), "postgres")
         self.daemon.start()
         self.await_streaming("postgres", "t")
-        self.assertEqual(values(target, "t", *columns, *others), [(*[None] * len(columns), "1.24", "2026-03-01", "NaN", "a\u2400b")])
+        self.assertEqual(values(target, "t", *columns, *others), [(*[None] * len(columns), "1.24", "2026-03-01", "NaN", "a\u2400b", None)])
         self.assertEqual(target.client.sql("SELECT doc->'c2' AS kept FROM t"), [{"kept": 1.5}])
         self.assertEqual(self.conditions("postgres"),
                          {("value.replaced", f"t.{name}") for name in columns} | {("value.rounded", "t.price"), ("value.rounded", "t.at")})

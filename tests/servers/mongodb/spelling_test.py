@@ -109,7 +109,7 @@ class Sql(Spellings):
         self.assert_verified([target])
         self.daemon.command("connector", "pause", "postgres_source")
         wait_for(lambda: self.daemon.status("postgres_source")["state"] == "paused", "the paused source")
-        self.daemon.command("state", "reset", "postgres_source", "--yes")
+        self.daemon.command("state", "reset", "postgres_source")
         self.daemon.stop()
         self.daemon.start()
         self.daemon.command("connector", "resume", "postgres_source")
