@@ -15,6 +15,7 @@ namespace {
 using CopyPlace = RowCopy::Place;
 
 constexpr std::string_view kRawBsonColumn = "_sluice_bson";
+constexpr std::string_view kIdTypeColumn = "_id_type";  // it can repeat a document's `_id`
 
 // An envelope may lack these, and a path that starts with one still names no field of the row.
 bool is_envelope_member(std::string_view name) {
@@ -133,6 +134,7 @@ class CopyPlanner {
   void add_tombstone_key(const RowField& row) {
     add_key(row.rest);
     if (starts_with_names(row.rest, {"doc", "_id"})) add_key(row.in_document());
+    if (starts_with_names(row.in_document(), {"_id"})) add_key(route_of({kIdTypeColumn}, row.in_document().subspan(1)));
   }
 
   void add_key(Path::Segments field) {
@@ -152,11 +154,13 @@ class CopyPlanner {
     if (!begin(RecordShape::kCollection, route_of({"after", "doc"}), field)) return;
     add(CopyPlace::kNewRow, route_of({"after", "doc"}), field);
     if (!hides_key_ || (field.empty() ? step_.pattern.empty() : !starts_with_names(field, {"_id"}))) return;
-    const FieldRoute id = field.empty() ? route_of({"_id"}) : route_of({}, field);
     next_.spares_ids = field.empty();
-    add(CopyPlace::kNewRow, route_of({"after"}), id);
-    add(CopyPlace::kOldRow, route_of({"before"}), id);
-    add_key(id);
+    for (const std::string_view column : {std::string_view("_id"), kIdTypeColumn}) {
+      const FieldRoute id = route_of({column}, field.subspan(field.empty() ? 0 : 1));
+      add(CopyPlace::kNewRow, route_of({"after"}), id);
+      add(CopyPlace::kOldRow, route_of({"before"}), id);
+      add_key(id);
+    }
     next_.spares_ids = false;
   }
 

@@ -10,6 +10,7 @@ from decimal import Decimal
 import bson
 
 from tests.integration.copy.copy_case import CommandCase
+from tests.servers.matrix.ends import PARQUET_LIBRARIES, with_arrow
 from tests.servers.mongodb.documents import OID
 from tests.servers.mongodb.mirror_case import Target
 from tests.servers.mongodb.mirror_test import SLOW, Shop
@@ -204,6 +205,22 @@ class Copies(Case, CommandCase):
         output = self.finish(self.start(self.url, target.client.url, "--source-option", "columns=" + json.dumps({"t.n": "int32"})))
         self.assertIn("some values do not fit column t.n", "".join(output))
         self.assertEqual(target.client.sql("SELECT sum(n), count(*) FROM t"), [{"sum": 3, "count": 3}])
+
+    def test_a_copy_replaces_a_table_with_the_earlier_key(self):
+        self.db.t.insert_many([{"_id": 8}, {"_id": "7"}])
+        target = Target("postgres", self.daemon)
+        self.copy(self.url, target.client.url, "--source-option", "plain_values=false")
+        self.assertEqual(values(target, "t", "_id"), [('"7"',), ("8",)])
+        self.copy(self.url, target.client.url, "--replace")
+        self.assertEqual(values(target, "t", "_id", "_id_type"), [("7", "string"), ("8", "")])
+
+    def test_parquet_gets_typed_columns(self):
+        self.db.orders.insert_many([ORDER, {}])
+        self.env["LD_LIBRARY_PATH"] = str(PARQUET_LIBRARIES)
+        self.copy(self.url, "orders.parquet", "--table", "orders", "--source-option", "columns=" + json.dumps(of("orders", TYPES)))
+        query = "SELECT sum(total)::text, typeof(any_value(total)), max(year(born)), count(placed), count(*) FROM "
+        found = with_arrow("import duckdb, sys; print(*duckdb.sql(sys.argv[1]).fetchone())", query + f"'{self.root}/orders.parquet'")
+        self.assertEqual(found.split(), ["19.90", "DECIMAL(10,2)", "1969", "1", "2"])
 
     def test_a_one_time_job_reads_again_for_a_new_column(self):
         self.fill("t", 2)

@@ -7,6 +7,7 @@ import bson
 
 from tests.servers.mongodb.columns_test import USER, Case, table_of
 from tests.servers.mongodb.documents import OID, VALUES
+from tests.servers.mongodb.mirror_case import Target
 from tests.servers.mongodb.mirror_test import IDS, SLOW
 from tests.support.command_line import main
 from tests.support.waiting import wait_for
@@ -81,6 +82,18 @@ class Sql(Spellings):
         (table,) = self.verify("postgres", "--repair")["tables"]
         self.assertEqual((table["result"], table["repair"]["copied"]), ("equal", "keys"))
         self.assertEqual(target.client.sql("SELECT * FROM t ORDER BY _id, _id_type"), before)
+
+    def test_a_hashed_id_is_in_neither_key_column(self):
+        self.db.t.insert_many([{"_id": {"email": f"ann{n}@example.com", "of": OID}, "n": n} for n in (1, 2)])
+        targets = [Target("postgres", self.daemon) for _ in range(2)]
+        for n, field in enumerate(("after.doc._id.email", "after._id")):
+            self.job(targets[n], f"job{n}", edition=4, transforms=[{"type": "hash", "fields": [field], "secret": "0123456789abcdef" * 2}])
+        self.drain()
+        self.db.t.delete_one({"n": 1})
+        self.drain()
+        for target in targets:
+            (row,) = target.client.rows("t")
+            self.assertEqual((row["doc"]["n"], "ann" in str(row)), (2, False), row)
 
     def test_a_one_time_read_resumes_after_a_string_of_digits(self):
         self.db.t.insert_many([{"_id": n} for n in range(100)] + [{"_id": str(n), "pad": "x" * 2000} for n in range(20_000)])
