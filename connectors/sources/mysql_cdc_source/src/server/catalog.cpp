@@ -7,10 +7,19 @@
 #include "binlog/bytes.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/read_ahead.hpp"
+#include "connectors/lib/net/waiting.hpp"
 #include "ddl/tokens.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
+
+constexpr Duration kMigrationWaitMax{30'000};
+constexpr Duration kMigrationPollInterval{20};
+
+// A concurrent migration causes these errors.
+bool is_migration_error(unsigned code) {
+  return code == ER_WARN_I_S_SKIPPED_TABLE || code == ER_TABLE_DEF_CHANGED || code == ER_LOCK_DEADLOCK || code == ER_LOCK_WAIT_TIMEOUT;
+}
 
 bool is_missing_error(unsigned code) {
   return code == ER_NO_SUCH_TABLE || code == ER_BAD_DB_ERROR;
@@ -160,19 +169,32 @@ void explain_denial(Server& server, Definition& table) {
   }
 }
 
-Definition describe_one(Server& server, const TableName& name, KeyCatalog& keys) {
+// With `may_wait`, returns nothing if a migration is changing the table.
+std::optional<Definition> describe_one(Server& server, const TableName& name, KeyCatalog& keys, bool may_wait) {
   Definition table{.name = name};
   try {
     read_definition(server, keys, table);
+    // information_schema skips such a table without an error.
+    if (may_wait && table.is_table && table.columns.empty()) return std::nullopt;
     return table;
   } catch (const mysql::ServerError& error) {
-    if (is_missing_error(error.number())) return {.name = name, .is_table = false};
+    if (is_missing_error(error.number())) return Definition{.name = name, .is_table = false};
+    if (may_wait && is_migration_error(error.number())) return std::nullopt;
     table = {.name = name,
              .cascades = table.cascades,
              .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
                             "The connector retries."}};
     if (is_denied_error(error.number())) explain_denial(server, table);
     return table;
+  }
+}
+
+Definition describe_after_migration(Server& server, const TableName& name, std::uint64_t deadline_ns) {
+  const Context& context = server.context();
+  while (true) {
+    context.wait_until_ns(net::deadline_after(context, kMigrationPollInterval));
+    KeyCatalog keys(server);
+    if (auto table = describe_one(server, name, keys, context.monotonic_ns() < deadline_ns)) return *std::move(table);
   }
 }
 
@@ -201,13 +223,21 @@ std::vector<Definition> describe_all(Server& server, std::span<const TableName> 
   constexpr std::size_t kTablesPerRequest = 160;
   KeyCatalog keys(server);
   std::vector<Definition> tables;
+  std::vector<std::size_t> migrating;
   while (tables.size() < names.size()) {
     const auto part = names.subspan(tables.size(), std::min(kTablesPerRequest, names.size() - tables.size()));
     std::vector<mysql::Statements> queries;
     for (const TableName& name : part) queries.push_back(definition_queries(server, name));
     const mysql::ReadAhead ahead(server.sql(), queries);
-    for (const TableName& name : part) tables.push_back(describe_one(server, name, keys));
+    for (const TableName& name : part) {
+      std::optional<Definition> table = describe_one(server, name, keys, /*may_wait=*/true);
+      if (!table) migrating.push_back(tables.size());
+      tables.push_back(std::move(table).value_or(Definition()));
+    }
   }
+  // A ReadAhead would repeat its error.
+  const std::uint64_t deadline_ns = net::deadline_after(server.context(), kMigrationWaitMax);
+  for (const std::size_t i : migrating) tables[i] = describe_after_migration(server, names[i], deadline_ns);
   return tables;
 }
 

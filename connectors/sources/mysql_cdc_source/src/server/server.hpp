@@ -39,6 +39,7 @@ class Server {
   [[nodiscard]] std::unique_ptr<Connection> connect(std::optional<Duration> timeout = {}) const;
 
   [[nodiscard]] Connection& sql() { return *sql_; }
+  [[nodiscard]] const Context& context() const { return context_; }
   [[nodiscard]] bool is_mariadb() const { return sql_->is_mariadb(); }
   // False with `snapshot_only`. The server may then have no binary log, and the user no grant but SELECT.
   [[nodiscard]] bool reads_log() const { return !settings_.snapshot_only; }
