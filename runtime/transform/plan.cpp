@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "codec/value/json.hpp"
+#include "runtime/transform/fields/field_watch.hpp"
 #include "runtime/transform/whole_rows.hpp"
 
 namespace sluice::transform {
@@ -71,12 +72,23 @@ bool is_stateless_step(const Value& step) {
   return type != step_types().end() && type->is_stateless && step.find("computed") == nullptr;
 }
 
+// A column that an earlier step makes from an optional field is optional too. A step that hides data reports every field that it misses.
+void allow_optional_fields(std::span<const Stage> stages) {
+  if (stages.back().hides) return;
+  for (const auto& watch : stages.back().watches) {
+    watch->allow_missing_in_documents();
+    const auto names_it = [&](const Stage& stage) { return std::ranges::count(stage.watches, watch->path(), &FieldWatch::path) > 0; };
+    if (watch->path().starts_with("after.") && std::ranges::any_of(stages.first(stages.size() - 1), names_it)) watch->allow_missing();
+  }
+}
+
 Configured<void> add_stage(Plan& plan, const Value& table, const ChainOptions& chain) {
   const std::string pointer = fmt::format("/transforms/{}", plan.stages.size());
   if (table.find("type") == nullptr)
     return std::unexpected(ConfigError{pointer, R"(a transform needs a "type", such as "filter" or "jq")"});
   Options options(table, pointer);
   plan.stages.push_back(Stage::read(options, plan.steps.items(), plan.stages.size(), chain, plan.events.get()));
+  allow_optional_fields(plan.stages);
   plan.routes = plan.routes || plan.stages.back().markers == MarkerRule::kRoute || may_write_topic(table);
   plan.is_stateless = plan.is_stateless && is_stateless_step(table);
   auto finished = options.finish();

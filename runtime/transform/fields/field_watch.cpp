@@ -63,20 +63,32 @@ class SimilarField {
   std::size_t searched_ = 0;
 };
 
+// The column of a change event's row into which the path leads, if any.
+const Value* document_column(const Value& root, Path::Segments segments) {
+  const bool is_in_row = segments.size() > 2 && (segments[0].name == "after" || segments[0].name == "before") && root.find("op") != nullptr;
+  const Value* const row = is_in_row ? root.find(segments[0].name) : nullptr;
+  return row != nullptr ? row->find(segments[1].name) : nullptr;
+}
+
 }  // namespace
 
 void FieldWatch::missed(const Value& root, Path::Segments segments, Arena& arena) {
   if (found_) return;
   // The old row of a change event often has only the key columns.
   const Value* const old_row = segments.front().name == "before" && root.find("op") != nullptr ? root.find("before") : nullptr;
+  const Value* const document = allows_documents_ ? document_column(root, segments) : nullptr;
   if (std::has_single_bit(++misses_) && similar_.empty()) {
     SimilarField similar(segments, arena);
     const bool in_metadata = path_.starts_with('$');
     const Value* const start = in_metadata ? root.find(segments.front().name) : old_row;
-    similar.search(start != nullptr ? *start : root, start != nullptr ? segments.front().name : "");
+    if (document != nullptr) {
+      similar.search(*document, dotted_name(segments.first(2)));
+    } else {
+      similar.search(start != nullptr ? *start : root, start != nullptr ? segments.front().name : "");
+    }
     if (!similar.best().empty() && similar.best() != dotted_name(segments)) similar_ = (in_metadata ? "$" : "") + similar.best();
   }
-  if (!similar_.empty() || (!may_be_missing_ && old_row == nullptr)) ++unreported_;
+  if (!similar_.empty() || (!may_be_missing_ && old_row == nullptr && document == nullptr)) ++unreported_;
 }
 
 std::optional<FieldReport> FieldWatch::take_report() {

@@ -13,6 +13,8 @@ class FieldWatch {
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] bool was_found() const { return found_; }
   void allow_missing() { may_be_missing_ = true; }
+  // Reports a missing field of a change event's document only if that document has a similar one. Documents have optional fields.
+  void allow_missing_in_documents() { allows_documents_ = true; }
 
   void found() { found_ = true; }
   // `root` is the payload or the metadata in which `segments` matched nothing.
@@ -28,6 +30,7 @@ class FieldWatch {
   bool found_ = false;
   bool reported_found_ = false;
   bool may_be_missing_ = false;
+  bool allows_documents_ = false;
 };
 
 }  // namespace sluice::transform

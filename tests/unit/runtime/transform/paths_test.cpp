@@ -214,4 +214,14 @@ TEST(FieldReports, AbsentRowsAndOptionalFieldsAreNotReported) {
   EXPECT_EQ(reports_after("{`type`:`filter`,`drop`:{`field`:`debug`,`exists`:true}}", {"{}"}), "");
 }
 
+TEST(FieldReports, AnOptionalFieldOfADocumentIsReportedOnlyIfItLooksMisspelledOrIsToBeHidden) {
+  const std::string copy = "{`type`:`add_fields`,`copy`:{`after.coupon`:`after.doc.coupon`}}";
+  const std::string cast = ",{`type`:`cast`,`fields`:{`after.coupon`:`string`}}";
+  EXPECT_EQ(reports_after(copy + cast, {"{`op`:`c`,`after`:{`doc`:{`total`:1}}}"}), "");
+  EXPECT_EQ(reports_after(copy, {R"({`op`:`u`,`before`:{`doc`:{`coupon`:1}},`after`:{`doc`:`{\`total\`:1}`}})"}), "");
+  EXPECT_EQ(reports_after(copy, {"{`op`:`c`,`after`:{`doc`:{`Coupon`:1}}}"}), "after.doc.coupon 1 after.doc.Coupon;");
+  EXPECT_EQ(reports_after(copy, {"{`op`:`c`,`after`:{`id`:1}}"}), "after.doc.coupon 1 ;");
+  EXPECT_EQ(reports_after("{`type`:`mask`,`fields`:`after.doc.email`}", {"{`op`:`c`,`after`:{`doc`:{`total`:1}}}"}), "after.doc.email 1 ;");
+}
+
 }  // namespace sluice::transform::test
