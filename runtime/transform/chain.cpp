@@ -19,6 +19,7 @@
 #include "runtime/transform/plan.hpp"
 #include "runtime/transform/row_schema.hpp"
 #include "runtime/transform/unchanged.hpp"
+#include "sdk/src/unavailable_value.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -63,7 +64,7 @@ Result<void> drop_whole_row_header(RecordView& record, Arena& arena) {
   return {};
 }
 
-void describe_columns(Event& event, std::string_view header, std::string_view text, Arena& arena) {
+void set_header(Event& event, std::string_view header, std::string_view text, Arena& arena) {
   Value* const headers = text.empty() ? nullptr : event.metadata(arena).find("headers");
   if (headers != nullptr && headers->is(Kind::kObject)) headers->set(arena, header, Value::string(text));
 }
@@ -154,8 +155,21 @@ class PlannedChain final : public Chain {
       if (event.modified && plan_.events) plan_.events->finish(event, arena_);
       originals_[index_of(event)].restore(event.value);
       if (event.modified) unchanged_[index_of(event)].update(event.value, arena_);
+      mark_unchanged_scope(event);
     }
     return true;
+  }
+
+  // A step that has passed the record on may have failed for an unchanged value. Any step may rename the parts of an earlier chain.
+  void mark_unchanged_scope(Event& event) {
+    if (!unchanged_[index_of(event)].is_present() || plan_.stages.empty() || event.unwrapped) return;
+    const HeadersView& headers = event.source->headers;
+    if (!headers.find(cdc::kTableHeader)) return;
+    const bool is_unknown = !result_of(event).tolerated.empty() || headers.find(detail::kUnchangedScopeHeader);
+    const UnchangedScope scope = is_unknown ? UnchangedScope::kAny : plan_.unchanged_scope;
+    if (scope == UnchangedScope::kListed) return;
+    set_header(event, detail::kUnchangedScopeHeader, scope == UnchangedScope::kAny ? detail::kAnyFieldUnchanged : detail::kPartsUnchanged,
+               arena_);
   }
 
   void decode(const RecordView& record) {
@@ -191,10 +205,10 @@ class PlannedChain final : public Chain {
       event.value = **value;
       event.tombstone = event.value.is(Kind::kNull) && plan_.decoder->null_is_tombstone();
       // s3_sink reads this header to choose the column types of a Parquet file.
-      describe_columns(event, cdc::kTypesHeader, plan_.decoder->column_types(), arena_);
+      set_header(event, cdc::kTypesHeader, plan_.decoder->column_types(), arena_);
       if (const RowSchema* const row = row_schemas_ != nullptr ? row_schemas_->row_schema() : nullptr) {
-        describe_columns(event, cdc::kRowSchemaHeader, row->checksum, arena_);
-        describe_columns(event, cdc::kUntypedIntegerHeader, row->untyped_integer, arena_);
+        set_header(event, cdc::kRowSchemaHeader, row->checksum, arena_);
+        set_header(event, cdc::kUntypedIntegerHeader, row->untyped_integer, arena_);
       }
     }
     const bool detects_key = plan_.connect != nullptr && !plan_.keys.decoder;

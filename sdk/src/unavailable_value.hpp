@@ -10,6 +10,12 @@ namespace sluice::detail {
 
 inline constexpr std::string_view kUnavailableText = "__debezium_unavailable_value";
 
+// A chain of transforms adds this header if a row may lack fields only because their input is unchanged, so that its list `unchanged`
+// cannot name them.
+inline constexpr std::string_view kUnchangedScopeHeader = "sluice.unchanged";
+inline constexpr std::string_view kPartsUnchanged = "parts";  // their names start with that of a listed column
+inline constexpr std::string_view kAnyFieldUnchanged = "any";
+
 // The forms of Debezium's text columns, of bytea as base64 and as hex, and of hstore as JSON text.
 [[nodiscard]] inline bool is_unavailable_text(std::string_view text) {
   return text == kUnavailableText || text == "X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==" ||

@@ -32,6 +32,7 @@ class RenamingTarget final : public mirror::TableTarget {
   void rename(const mirror::Table& from, const std::string& to) override { target_.rename(stored_table(from), to); }
   void publish(const mirror::Table& staging, bool redefines) override { target_.publish(stored_table(staging), redefines); }
   void drop(const mirror::Table& staging) override { target_.drop(staging); }
+  [[nodiscard]] std::string remove(const mirror::Table& table) override { return target_.remove(table); }
 
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;

@@ -117,8 +117,10 @@ std::string RemoteTarget::staging_name(const std::string& table) {
 std::optional<TableFacts> RemoteTarget::inspect(const std::string& table) {
   const JsonValue facts = channel_.call("inspect", Members().text("table", table));
   if (facts.is_null()) return std::nullopt;
-  return TableFacts{
-      .identity = text_member(facts, "identity"), .columns = optional_texts(facts["columns"]), .key = optional_texts(facts["key"])};
+  return TableFacts{.identity = text_member(facts, "identity"),
+                    .columns = optional_texts(facts["columns"]),
+                    .key = optional_texts(facts["key"]),
+                    .adds_columns = facts["adds_columns"].as_bool().value_or(false)};
 }
 
 void RemoteTarget::create(const Table& table) {
@@ -142,6 +144,15 @@ void RemoteTarget::publish(const Table& staging, bool redefines) {
 
 void RemoteTarget::drop(const Table& staging) {
   channel_.call("drop", table_argument(staging));
+}
+
+bool RemoteTarget::has_more_rows(const Table& table, std::uint64_t count) {
+  return channel_.call("has_more_rows", table_argument(table).number("count", count)).as_bool().value_or(true);
+}
+
+std::string RemoteTarget::remove(const Table& table) {
+  const JsonValue obstacle = channel_.call("remove", table_argument(table));
+  return obstacle.is_null() ? TableTarget::remove(table) : std::string(obstacle.text());
 }
 
 // The caller reads buffered operations with the columns that it listed last, so it is not asked while there are any.

@@ -29,6 +29,8 @@ class RemoteTarget final : public TableTarget {
   void rename(const Table& from, const std::string& to) override;
   void publish(const Table& staging, bool redefines) override;
   void drop(const Table& staging) override;
+  [[nodiscard]] bool has_more_rows(const Table& table, std::uint64_t count) override;
+  [[nodiscard]] std::string remove(const Table& table) override;
 
   [[nodiscard]] std::vector<StoredColumn> stored_columns(const Table& table) override;
   void write(const Table& table, const RowOperation& operation) override;

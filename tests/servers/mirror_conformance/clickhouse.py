@@ -43,6 +43,12 @@ class Adapter(Destination):
     def delete_row(self, table, key):
         self.query(f"ALTER TABLE {self.name}.`{self.storing_table(table)}` DELETE WHERE id = {key} SETTINGS mutations_sync = 1")
 
+    def insert(self, table):
+        self.query(f"INSERT INTO {self.name}.`{self.storing_table(table)}` (id) VALUES (99)")
+
+    def add_view(self, table):
+        self.query(f"CREATE VIEW {self.name}.report AS SELECT id FROM {self.name}.`{table}`")
+
     def block(self, table):
         self.query(f"ALTER TABLE {self.name}.`{self.storing_table(table)}` ADD CONSTRAINT blocked CHECK id < 100")
 

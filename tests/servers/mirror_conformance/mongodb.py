@@ -28,6 +28,12 @@ class Adapter(Destination):
     def delete_row(self, table, key):
         self.database[table].delete_one({"id": key})
 
+    def insert(self, table):
+        self.database[table].insert_one({"id": 99})
+
+    def add_view(self, table):
+        self.database.create_collection("report", viewOn=table, pipeline=[])
+
     def block(self, table):
         self.database.command("collMod", table, validator={"id": {"$lt": 100}})
 

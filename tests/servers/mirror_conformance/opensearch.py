@@ -53,6 +53,12 @@ class Adapter(Destination):
     def delete_row(self, table, key):
         self.call("DELETE", f"{table}/_doc/{key}?refresh=true")
 
+    def insert(self, table):
+        self.call("PUT", f"{table}/_doc/99", {"id": 99})
+
+    def add_view(self, table):
+        self.call("PUT", f"{table}/_alias/report_{self.name}")
+
     def block(self, table):
         self.call("PUT", f"{table}/_settings", {"index.blocks.write": True})
 

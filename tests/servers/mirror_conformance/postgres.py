@@ -7,6 +7,7 @@ import psycopg2
 import psycopg2.extras
 
 from sluice.mirror_conformance import Destination
+from tests.servers.mirror_conformance.servers import SqlUses
 from tests.support.postgres_server import HostedPostgres, Postgres
 
 
@@ -17,7 +18,7 @@ def shared_server(kind=Postgres):
     return server
 
 
-class Adapter(Destination):
+class Adapter(SqlUses, Destination):
     plugin = "postgres_sink"
 
     def __init__(self, name, directory):

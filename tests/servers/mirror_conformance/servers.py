@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The destination servers, which start on first use and last for the run."""
+"""The destination servers, which start on first use and last for the run, and what their adapters share."""
 import atexit
 import functools
 import shutil
@@ -17,3 +17,16 @@ def shared(server_class):
     server.start()
     server.provision()
     return server
+
+
+class SqlUses:
+    """What a user of a SQL destination can do to a copy. The adapter supplies `sql`."""
+
+    def insert(self, table):
+        self.sql(f"INSERT INTO {table} (id) VALUES (99)")
+
+    def add_view(self, table):
+        self.sql(f"CREATE VIEW report AS SELECT id FROM {table}")
+
+    def add_foreign_key(self, table):
+        self.sql(f"CREATE TABLE notes (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES {table} (id))")

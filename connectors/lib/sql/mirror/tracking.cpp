@@ -111,9 +111,12 @@ void Tracking::follow(const TrackedTable& before, const TrackedTable& after) {
     return;
   }
   if (old) marks.clear(old->copy);
+  if (!before.left_over.empty() && after.left_over.empty()) marks.clear({.source = before.source});
   // The daemon may still show the condition of an earlier target.
   if (has_snapshot) marks.clear(marked_copy(after));
   if (mark) marks.add(*mark);
+  if (!after.left_over.empty() && after.left_over != before.left_over)
+    marks.add(mirror::Marks::left_over({.source = after.source}, after.left_over));
 }
 
 std::string SourceRow::encode() const {

@@ -254,6 +254,15 @@ void MirrorTarget::drop(const mirror::Table& staging) {
   if (find_reload(staging.name)) save_reload(staging.name, std::nullopt);
 }
 
+std::string MirrorTarget::remove(const mirror::Table& table) {
+  const MirrorTables::Definition found = tables_.find(table.name);
+  if (!found) return "";
+  if (const std::string reader = views_.find_dependent(*found); !reader.empty()) return reader + " depends on it";
+  views_.drop(*found);
+  tables_.change("DROP TABLE IF EXISTS " + server_.qualify(found->name));
+  return "";
+}
+
 std::vector<mirror::StoredColumn> MirrorTarget::stored_columns(const mirror::Table& table) {
   if (!has_reserved_column(table.columns)) return tables_.stored_columns(locate(table).table, table);
   std::vector<mirror::StoredColumn> columns = tables_.stored_columns(locate(table).table, as_stored(table, names_in(table)));

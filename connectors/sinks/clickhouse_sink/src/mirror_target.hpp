@@ -36,6 +36,7 @@ class MirrorTarget final : public mirror::TableTarget {
   void rename(const mirror::Table& from, const std::string& to) override;
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
+  [[nodiscard]] std::string remove(const mirror::Table& table) override;
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override { rows_.flush(); }

@@ -133,6 +133,20 @@ void TopicViews::update(const Table& table, std::vector<std::string> hidden) {
   views.checked_at = now;
 }
 
+// The server stores each definition with qualified names, and quotes only those that need it.
+std::string TopicViews::find_dependent(const Table& table) {
+  std::string names = quote_literal(table.name);
+  for (const auto& entry : list(table)) names += ", " + quote_literal(entry.first);
+  for (const JsonValue row : server_.select(fmt::format(
+           "SELECT database || '.' || name AS dependent FROM system.tables WHERE engine LIKE '%View' "
+           "AND database NOT IN ('system', 'information_schema', 'INFORMATION_SCHEMA') AND NOT startsWith(comment, {}) AND arrayExists("
+           "n -> match(replaceAll(create_table_query, '`', '') || ' ', ' ' || regexpQuoteMeta({} || '.' || n) || '[ ),]'), [{}]) LIMIT 1",
+           quote_literal(view_comment_prefix(table.name)), quote_literal(settings_.database), names))) {
+    return std::string(row["dependent"].text());
+  }
+  return "";
+}
+
 void TopicViews::drop(const Table& table) {
   if (!has_views() && !table.has_row_view()) return;
   for (const auto& entry : list(table)) change(table, entry.first, "DROP VIEW IF EXISTS " + server_.qualify(entry.first));

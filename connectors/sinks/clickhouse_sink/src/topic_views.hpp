@@ -27,6 +27,8 @@ class TopicViews {
   // Gives the table's views its current columns. Those of a versions table omit the columns `hidden`.
   void update(const Table& table, std::vector<std::string> hidden = {});
   void drop(const Table& table);
+  // Names a view that the sink has not created, and that reads the table or one of its views. Empty if there is none.
+  [[nodiscard]] std::string find_dependent(const Table& table);
   // True if topics get views.
   [[nodiscard]] bool has_views() const { return uses_plain_names_ && settings_.create_tables; }
 

@@ -212,14 +212,27 @@ void IndexTarget::drop(const mirror::Table& staging) {
   set_in_place_index(staging.name, std::nullopt);
 }
 
+void IndexTarget::remove_own_alias(const std::string& index) {
+  const auto alias = state_.read(alias_key(index));
+  if (!alias) return;
+  indexes_.remove_alias(index, *alias);
+  state_.write(own_alias_key(*alias), std::nullopt);
+  state_.write(alias_key(index), std::nullopt);
+}
+
+std::string IndexTarget::remove(const mirror::Table& table) {
+  typed_.forget();
+  const std::string alias = indexes_.other_alias(table.name, state_.read(alias_key(table.name)).value_or(""));
+  if (!alias.empty()) return fmt::format("the alias {} points to it", alias);
+  remove_own_alias(table.name);
+  indexes_.drop(table.name);
+  return "";
+}
+
 void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
   typed_.forget();
   // The aliases move with the index.
-  if (const auto alias = state_.read(alias_key(from.name))) {
-    indexes_.remove_alias(from.name, *alias);
-    state_.write(own_alias_key(*alias), std::nullopt);
-    state_.write(alias_key(from.name), std::nullopt);
-  }
+  remove_own_alias(from.name);
   add_alias(from.name, to);
   indexes_.rename(from.name, to);
   save_types(to, from.columns);

@@ -40,6 +40,7 @@ class IndexTarget final : public mirror::TableTarget {
   void rename(const mirror::Table& from, const std::string& to) override;
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
+  [[nodiscard]] std::string remove(const mirror::Table& table) override;
 
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
@@ -53,6 +54,7 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
  private:
+  void remove_own_alias(const std::string& index);
   // The updates of one index that need their stored documents. They follow the operations in body_.
   struct Merges {
     struct Updates {

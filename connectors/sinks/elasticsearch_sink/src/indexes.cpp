@@ -142,6 +142,18 @@ void Indexes::drop_staging(const std::string& index) {
   if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
 }
 
+void Indexes::drop(const std::string& index) {
+  call("DELETE", index_path(concrete_name(index)));
+}
+
+std::string Indexes::other_alias(const std::string& index, const std::string& known) {
+  const std::string concrete = concrete_name(index);
+  for (const JsonValue alias : call("GET", index_path(concrete) + "/_alias")[concrete]["aliases"]) {
+    if (alias.key() != index && alias.key() != known) return std::string(alias.key());
+  }
+  return "";
+}
+
 void Indexes::clone(const std::string& from, const std::string& to) {
   refuse_serverless("rename the index " + from);
   call("PUT", index_path(from) + "/_settings", R"({"index.blocks.write":true})");

@@ -32,6 +32,10 @@ class Indexes {
   // Creates an empty index that stores documents without indexing them. Returns the reason if the user lacks the privilege.
   [[nodiscard]] std::optional<std::string> create_staging(const std::string& index);
   void drop_staging(const std::string& index);
+  // Deletes the index, also behind an alias.
+  void drop(const std::string& index);
+  // Names an alias of the index other than `index` and `known`. Empty if there is none.
+  [[nodiscard]] std::string other_alias(const std::string& index, const std::string& known);
   // Keeps the settings, mappings and aliases.
   void rename(const std::string& from, const std::string& to);
 

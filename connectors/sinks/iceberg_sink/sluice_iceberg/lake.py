@@ -158,6 +158,18 @@ def retried_errors() -> Iterator[None]:
         raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint=hint) from error
 
 
+@contextlib.contextmanager
+def _refusing(action: str, hint: str, statuses: Sequence[HTTPStatus]) -> Iterator[None]:
+    """Turns the catalog's refusal into an error that concerns only one table."""
+    try:
+        yield
+    except (NotImplementedError, exceptions.RESTError) as error:
+        status = getattr(getattr(error.__cause__, "response", None), "status_code", None)
+        if isinstance(error, exceptions.RESTError) and status not in statuses:
+            raise
+        raise TransientError("iceberg.catalog", f"the catalog refused to {action}: {error}", hint=hint) from error
+
+
 class Lake:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
@@ -217,14 +229,12 @@ class Lake:
         return self._checked(self._catalog.create_table((*self._namespace, name), schema, f"{parent.rstrip('/')}/{name}", **options))
 
     def rename(self, old: str, new: str) -> None:
-        try:
+        with _refusing(f"rename table {self.label(old)}", "If it cannot rename tables, like AWS Glue, set `follow_migrations = false`.", _REFUSALS):
             self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))
-        except (NotImplementedError, exceptions.RESTError) as error:
-            status = getattr(getattr(error.__cause__, "response", None), "status_code", None)
-            if isinstance(error, exceptions.RESTError) and status not in _REFUSALS:
-                raise
-            raise TransientError("iceberg.catalog", f"the catalog refused to rename table {self.label(old)}: {error}",  # holds only this table
-                                 hint="If it cannot rename tables, like AWS Glue, set `follow_migrations = false`.") from error
+
+    def drop(self, name: str) -> None:
+        with _refusing(f"drop table {self.label(name)}", "", (*_REFUSALS, HTTPStatus.FORBIDDEN)), contextlib.suppress(exceptions.NoSuchTableError):
+            self._catalog.drop_table((*self._namespace, name))
 
     def _checked(self, table: Table) -> Table:
         table.metadata.properties.pop("write.py-location-provider.impl", None)  # pyiceberg would import that class

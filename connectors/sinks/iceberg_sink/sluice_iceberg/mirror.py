@@ -17,7 +17,7 @@ from .predecessor import find_predecessor
 from .reload import Reload
 from .settings import Settings
 from .state_store import StateStore
-from .stored_rows import RowReader
+from .stored_rows import RowReader, count_rows
 from .table_copy import Copy
 from .values import misfit_error
 from .watcher import Watcher
@@ -88,7 +88,7 @@ class LakeTarget(engine.TableTarget):
     def inspect(self, table: str) -> TableFacts | None:
         copy = self._copy(table)
         copy.update()
-        return TableFacts(str(copy.table.metadata.table_uuid), list(copy.links().by_source_name())) if copy.exists() else None
+        return TableFacts(str(copy.table.metadata.table_uuid), list(copy.links().by_source_name()), adds_columns=True) if copy.exists() else None
 
     def create(self, table: Table) -> None:
         """A table whose columns are not described is created from its first row."""
@@ -137,6 +137,22 @@ class LakeTarget(engine.TableTarget):
         self._copy(staging.staging_for).update()
         self._reload(staging.staging_for).drop()
         del self._reloads[staging.staging_for]
+
+    def has_more_rows(self, table: Table, count: int) -> bool:
+        copy = self._copy(table.name)
+        copy.commit()
+        copy.inspect()
+        return copy.exists() and count_rows(copy.table) > count
+
+    def remove(self, table: Table) -> str:
+        """The data files stay, because the catalog may not be allowed to delete them."""
+        copy = self._copy(table.name)
+        self._session.registry.note_table(table.name, "")
+        self._session.registry.save()
+        self._session.lake.drop(table.name)
+        copy.forget()
+        copy.inspect()
+        return ""
 
     def stored_columns(self, table: Table) -> Sequence[engine.StoredColumn]:
         return self._copy(table.name).stored_columns(table)

@@ -80,6 +80,12 @@ def spell(kind: types.IcebergType, value: Any, is_item: bool = False) -> Any:
     return Number(f"{value:f}" if isinstance(value, decimal.Decimal) else value)
 
 
+def count_rows(table: Table) -> int:
+    """The totals of a snapshot include the rows that delete files hide."""
+    schema = Schema(table.schema().fields[0])
+    return sum(sum(map(len, read_file(table, task, schema))) if task.delete_files else task.file.record_count for task in plan_files(table))
+
+
 class RowReader:
     """A cursor names a snapshot, a file and a row. `fields` are the table's, by their names at the source."""
 

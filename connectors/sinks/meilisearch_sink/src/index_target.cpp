@@ -148,6 +148,11 @@ void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
   indexes_.drop(from.name);
 }
 
+std::string IndexTarget::remove(const mirror::Table& table) {
+  indexes_.drop(table.name);
+  return "";
+}
+
 // Swapping the indexes would lose the owner's settings, which cannot be copied: the API hides the keys of embedders.
 void IndexTarget::publish(const mirror::Table& staging, bool /*redefines*/) {
   indexes_.create({.name = staging.staging_for, .primary_key = new_key_});

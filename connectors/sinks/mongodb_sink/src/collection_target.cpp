@@ -261,6 +261,13 @@ void CollectionTarget::drop(const mirror::Table& staging) {
   database_.drop(staging.name);
 }
 
+std::string CollectionTarget::remove(const mirror::Table& table) {
+  if (const std::string view = find_foreign_view(client(), table.name); !view.empty()) return "the view " + view + " depends on it";
+  plain_names_.drop_view(client(), table.name);
+  drop(table);
+  return "";
+}
+
 std::vector<mirror::StoredColumn> CollectionTarget::stored_columns(const mirror::Table& table) {
   std::vector<mirror::StoredColumn> stored;
   if (!table.native_types) return stored;

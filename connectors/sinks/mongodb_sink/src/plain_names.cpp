@@ -14,11 +14,15 @@ std::string collection_type(Client& client, const std::string& name) {
   return client.command(list_request(name, /*with_options=*/false)).text("cursor.firstBatch.0.type");
 }
 
-// The owner's views have a pipeline or another name.
-std::set<std::string> own_views(Client& client, const std::string& collection) {
+Document list_views_on(Client& client, const std::string& collection) {
   Document request(BCON_NEW("listCollections", BCON_INT32(1)));
   request.add("filter", single("options.viewOn", collection));
-  Document reply = client.try_command(std::move(request));
+  return client.try_command(std::move(request));
+}
+
+// The owner's views have a pipeline or another name.
+std::set<std::string> own_views(Client& client, const std::string& collection) {
+  Document reply = list_views_on(client, collection);
   // Without the privilege listCollections, only the name can tell.
   if (reply.integer("code") == kUnauthorized) {
     reply = client.command(Document(BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(true), "authorizedCollections",
@@ -89,6 +93,15 @@ void PlainNames::create_view(Client& client, const std::string& collection) cons
 void PlainNames::drop_view(Client& client, const std::string& collection) const {
   if (settings_.collection != "{plain_name}") return;
   for (const std::string& view : own_views(client, collection)) client.command(single("drop", view));
+}
+
+std::string find_foreign_view(Client& client, const std::string& collection) {
+  const std::set<std::string> own = own_views(client, collection);
+  const Document reply = list_views_on(client, collection);
+  for (const Document& view : reply.children("cursor.firstBatch")) {
+    if (!own.contains(view.text("name"))) return view.text("name");
+  }
+  return "";
 }
 
 }  // namespace sluice::mongodb_sink

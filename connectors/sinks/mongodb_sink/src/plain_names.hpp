@@ -34,4 +34,7 @@ class PlainNames {
   std::map<std::string, std::string> chosen_;  // by default name
 };
 
+// Names a view on the collection other than that of its default name. Empty if the user can list none.
+[[nodiscard]] std::string find_foreign_view(Client& client, const std::string& collection);
+
 }  // namespace sluice::mongodb_sink

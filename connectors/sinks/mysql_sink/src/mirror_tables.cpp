@@ -18,6 +18,7 @@
 #include "connectors/lib/sql/block_changes.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
+#include "type_map.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -313,6 +314,62 @@ void MirrorTables::rename(const TargetName& from, const TargetName& to) {
   ddl_.acquire(to.table);
   // A killed instance may have done it meanwhile.
   if (exists) ddl_.query(fmt::format("RENAME TABLE {} TO {}", quote_name(from.table), quote_name(to.table)));
+}
+
+bool MirrorTables::has_more_rows(const TargetName& target, std::uint64_t count) {
+  writer_.flush();
+  ddl_.require_first_use(target.table);
+  return !ddl_.query(fmt::format("SELECT 1 FROM {} LIMIT {}, 1", quote_name(target.table), count)).empty();
+}
+
+// The server would drop the table in spite of views and foreign keys. It shows a view's definition only to a user with SHOW VIEW.
+std::string MirrorTables::remove(const TargetName& target, const TargetName& /*successor*/) {
+  writer_.flush();
+  const bool exists = ddl_.acquire(target.table).has_value();
+  const Connection::Rows dependents =
+      ddl_.query(fmt::format("SELECT 'a foreign key of table', table_name FROM information_schema.referential_constraints "
+                             "WHERE unique_constraint_schema = DATABASE() AND referenced_table_name = {0} AND table_name <> {0} UNION ALL "
+                             "SELECT 'the view', table_name FROM information_schema.views WHERE LOCATE({1}, view_definition) > 0",
+                             sql_.literal(target.table), sql_.literal(quote_name(settings_.database) + '.' + quote_name(target.table))));
+  if (!dependents.empty()) return fmt::format("{} {} depends on it", dependents[0].at(0), quote_name(dependents[0].at(1)));
+  writer_.forget();
+  states_.clear();
+  triggers_.reset();
+  indexes_.forget(target.table);
+  try {
+    if (exists) ddl_.query("DROP TABLE " + quote_name(target.table));
+  } catch (const mysql::ServerError& error) {
+    if (error.number() == ER_LOCK_WAIT_TIMEOUT || !is_table_fault(error)) throw;
+    return error.what();
+  }
+  return "";
+}
+
+const Table& MirrorTables::definition(const TargetName& target) {
+  return writer_.knows(target.table) ? writer_.table(target.table) : writer_.table(target.table, ddl_.catalog());
+}
+
+std::vector<std::string> MirrorTables::missing_derived(const TargetName& target, std::vector<std::string> names) {
+  std::erase_if(names, [&](const std::string& name) { return definition(target).find(name) != nullptr; });
+  return names;
+}
+
+void MirrorTables::add_derived(const sql::TrackedTable& table, const std::vector<sql::TrackedColumn>& columns) {
+  const std::string& name = table.target.table;
+  const std::vector<std::string> types = map_types(columns, {});
+  for (std::size_t i = 0; settings_.create_tables && i < columns.size(); ++i) {
+    if (definition(table.target).find(columns[i].name) != nullptr) continue;
+    writer_.flush();
+    ddl_.acquire(name);
+    forget(table.target);
+    states_.clear();
+    // A killed instance may have done it meanwhile.
+    if (definition(table.target).find(columns[i].name) != nullptr) continue;
+    ddl_.query(fmt::format("ALTER TABLE {} ADD {} {}", quote_name(name), quote_name(columns[i].name),
+                           define_type(types[i], /*key=*/false, writer_.exact_collation())));
+    forget(table.target);
+  }
+  if (table.reloading) staging_.add_derived(table, definition(table.target));
 }
 
 void MirrorTables::begin_staging(const sql::TrackedTable& table) {

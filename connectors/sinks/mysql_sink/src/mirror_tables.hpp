@@ -57,6 +57,10 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
   void review_types(const TargetName& target, std::vector<mirror::LostType>& lost) override;
   void rename(const TargetName& from, const TargetName& to) override;
+  [[nodiscard]] bool has_more_rows(const TargetName& target, std::uint64_t count) override;
+  [[nodiscard]] std::string remove(const TargetName& target, const TargetName& successor) override;
+  [[nodiscard]] std::vector<std::string> missing_derived(const TargetName& target, std::vector<std::string> names) override;
+  void add_derived(const sql::TrackedTable& table, const std::vector<sql::TrackedColumn>& columns) override;
 
   void begin_staging(const sql::TrackedTable& table) override;
   void finish_staging(const sql::TrackedTable& table) override;
@@ -69,6 +73,8 @@ class MirrorTables final : public sql::MirrorTarget {
   void set_lock_wait(int seconds);
   void forget(const TargetName& target, std::string_view kept_checksum = {});
   void read_followed(const sql::SchemaChange& change);
+  // Takes no lock that would block DDL on the table.
+  [[nodiscard]] const Table& definition(const TargetName& target);
   void write_live(const TargetName& target, RowChange& change);
   void warn_about_triggers(const std::string& table);
 

@@ -54,6 +54,24 @@ void Staging::begin(const sql::TrackedTable& tracked) {
   if (TableState::read(sql_, name)) ddl_.query("DROP TABLE " + name);
   mysql::create_private_table(ddl_.connection(), {.name = name, .definitions = columns, .primary_key = has_nullable_key ? "" : key});
   writer_.forget(name);
+  add_derived(tracked, live);
+}
+
+void Staging::add_derived(const sql::TrackedTable& tracked, const Table& live) {
+  if (tracked.derived.empty()) return;
+  const std::string name = sql::staging_table(tracked.target);
+  const Table staged(ddl_.catalog(), name);
+  std::string clauses;
+  for (const std::string& column : tracked.derived) {
+    const Table::Definition* const wanted = live.definition(column);
+    if (wanted != nullptr && !wanted->column.generated && staged.find(column) == nullptr)
+      sql::append_item(clauses, "ADD " + define_like(*wanted));
+  }
+  if (clauses.empty()) return;
+  writer_.flush();
+  ddl_.acquire(tracked.target.table);
+  ddl_.query(fmt::format("ALTER TABLE {} {}", name, clauses));
+  writer_.forget(name);
 }
 
 void Staging::follow(const sql::TargetName& target) {

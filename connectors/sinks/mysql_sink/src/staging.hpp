@@ -25,6 +25,8 @@ class Staging {
   void begin(const sql::TrackedTable& tracked);
   void finish(const sql::TrackedTable& tracked);
   void drop(const sql::TargetName& target);
+  // Adds the derived columns that the target has and the staging table lacks.
+  void add_derived(const sql::TrackedTable& tracked, const Table& live);
   // The values must fit the target itself.
   void write(const sql::TargetName& target, RowChange& change);
   // Drops the tables of finished reloads. Runs outside a transaction.

@@ -384,6 +384,44 @@ void MirrorTables::rename(const TargetName& from, const TargetName& to) {
   writer_.forget();
 }
 
+bool MirrorTables::has_more_rows(const TargetName& target, std::uint64_t count) {
+  writer_.finish();
+  // A large table can take longer than the timeout, and only a query with a timeout returns rows.
+  sql_.query_without_timeout(
+      fmt::format("SELECT set_config('sluice.has_more', EXISTS (SELECT FROM {} OFFSET {})::text, true)", qualified(target), count));
+  return query("SELECT current_setting('sluice.has_more')::bool").flag(0, 0);
+}
+
+std::string MirrorTables::remove(const TargetName& target, const TargetName& /*successor*/) {
+  before_ddl();
+  const std::string name = qualified(target);
+  // The server no longer knows a foreign key that the sink has suspended.
+  if (has_suspended_table(sql_)) {
+    const Rows children =
+        query(fmt::format("SELECT relname FROM {} JOIN pg_class ON oid = relation WHERE parent = $1::regclass AND relation <> parent",
+                          sql::kSuspendedTable),
+              {name});
+    if (!children.empty()) return fmt::format("a foreign key of table {} references it", children.view(0, 0));
+  }
+  query("SAVEPOINT sluice_remove");
+  try {
+    run_ddl(sql_, fmt::format("DROP TABLE {}; RELEASE sluice_remove", name));
+  } catch (const SqlError& error) {
+    // Another object depends on it, the user does not own it, or it is a view.
+    if (error.sqlstate() != "2BP01" && error.sqlstate() != "42501" && error.sqlstate() != "42809") throw;
+    sql_.query("ROLLBACK TO sluice_remove; RELEASE sluice_remove");
+    return error.what();
+  }
+  writer_.forget();
+  return "";
+}
+
+std::vector<std::string> MirrorTables::missing_derived(const TargetName& target, std::vector<std::string> names) {
+  writer_.pause();
+  std::erase_if(names, [&](const std::string& name) { return table(target).column(stored_column_name(name)) != nullptr; });
+  return names;
+}
+
 std::string MirrorTables::staging_name(const TargetName& target) const {
   return qualified({.schema = current_schema_, .table = sql::staging_table(target)});
 }

@@ -60,6 +60,9 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   void rename(const TargetName& from, const TargetName& to) override;
+  [[nodiscard]] bool has_more_rows(const TargetName& target, std::uint64_t count) override;
+  [[nodiscard]] std::string remove(const TargetName& target, const TargetName& successor) override;
+  [[nodiscard]] std::vector<std::string> missing_derived(const TargetName& target, std::vector<std::string> names) override;
 
   void begin_staging(const sql::TrackedTable& table) override;
   void finish_staging(const sql::TrackedTable& table) override;

@@ -27,6 +27,16 @@ std::string unreserved(std::string table) {
   return table;
 }
 
+// Whether the statement has the name as a whole word, in any case.
+bool mentions_name(const std::string& statement, const std::string& name) {
+  const std::string text = ' ' + sql::lower_case(statement) + ' ';
+  const auto is_in_word = [](char c) { return c == '_' || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'); };
+  for (std::size_t at = 0; (at = text.find(sql::lower_case(name), at + 1)) != std::string::npos;) {
+    if (!is_in_word(text[at - 1]) && !is_in_word(text[at + name.size()])) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Target::Target(Database database, const std::string& path, const std::string& table_template, const Context& context)
@@ -160,6 +170,18 @@ void Target::create(const mirror::Table& table) {
   Definition staging{.name = table.name, .key = key_names(table.columns)};
   for (const TableColumn& column : table.columns) staging.columns.push_back({.name = column.name, .declared = sql_type(column.type)});
   create_private_table(*this, staging);
+}
+
+// SQLite would drop the table in spite of the objects that need it, and a broken view makes every later ALTER TABLE fail.
+std::string Target::remove(const mirror::Table& table) {
+  std::string obstacle;
+  run("SELECT type, name, sql FROM sqlite_schema s WHERE tbl_name <> ?1 COLLATE NOCASE AND (type IN ('view', 'trigger') OR type = 'table' "
+      "AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name) WHERE \"table\" = ?1 COLLATE NOCASE))",
+      {table.name}, [&](sqlite3_stmt* row) {
+        if (mentions_name(text_of(row, 2), table.name)) obstacle = "the " + text_of(row, 0) + ' ' + text_of(row, 1) + " depends on it";
+      });
+  if (obstacle.empty()) drop(table);
+  return obstacle;
 }
 
 void Target::forget(std::string_view connector) {

@@ -36,6 +36,7 @@ class Target final : public sqlite_mirror::SqliteTarget {
   void write_state(const std::string& key, const std::optional<std::string>& value) override;
   // A table whose events have no schema is created by its first row, with columns that have no type.
   void create(const mirror::Table& table) override;
+  [[nodiscard]] std::string remove(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
   // Deletes a connector's state. The last connector also drops the state table.

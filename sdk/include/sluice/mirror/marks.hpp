@@ -58,6 +58,8 @@ class Marks {
 
   [[nodiscard]] static Mark incomplete(Copy copy, std::string_view reason);
   [[nodiscard]] static Mark columns_changed(Copy copy);
+  // For TrackedTable::left_over.
+  [[nodiscard]] static Mark left_over(Copy copy, std::string_view reason);
   // An open mark keeps its text, because later problems often follow from the first. `at_once` makes it outlast a rollback.
   void add(Mark mark, bool at_once = false);
   // Adds a mark if two results of UntrackedEvents::signature show a migration.

@@ -53,7 +53,9 @@ struct RowChange {
   JsonValue undescribed_event = {};        // the envelope of such an event, if it has no `source_columns`
   const cdc::TableInfo* source = nullptr;  // for an event of Sluice's sources in Debezium's envelope
   std::optional<ChangePosition> position = {};
-  std::uint64_t offset = 0;  // of the event's last record
+  std::uint64_t offset = 0;               // of the event's last record
+  JsonValue unchanged = {};               // the array of the names that a partial change lacks
+  std::string_view unchanged_scope = {};  // the header sluice.unchanged
 };
 
 // For a key change whose old row may be missing, while the snapshot may have passed the new key already. If the change has the whole

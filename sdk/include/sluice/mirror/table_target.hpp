@@ -58,6 +58,7 @@ struct TableFacts {
   std::optional<std::vector<std::string>> columns = {};  // absent if the table accepts any field
   std::optional<std::vector<std::string>> key = {};      // absent if the table has no fixed key
   bool key_may_be_longer = false;                        // any part of `key` can serve as the source's key
+  bool adds_columns = false;                             // a write adds the columns that it needs, and a put replaces the whole row
 };
 
 struct ColumnChange {
@@ -134,7 +135,7 @@ struct Predecessor {
 //   RecordError, TransientError   concern one table. The engine holds that table, retries it, and goes on with the others.
 //   any other                     stops the write, which the daemon retries.
 //
-// Without transactions, a crash can repeat the last call of create, alter, rename, publish or drop, also if it was half done.
+// Without transactions, a crash can repeat the last call of create, alter, rename, publish, drop or remove, also if it was half done.
 // Functions that read, or change a definition, are called with nothing buffered. One thread at a time.
 class TableTarget {
  public:
@@ -184,6 +185,11 @@ class TableTarget {
 
   // Asked for a partition that the engine has no state for.
   [[nodiscard]] virtual std::optional<Predecessor> predecessor(const Assignment& /*partition*/) { return std::nullopt; }
+
+  // These two run for an existing table after the source has renamed it over another. The first reads the rows by default.
+  [[nodiscard]] virtual bool has_more_rows(const Table& table, std::uint64_t count);
+  // Drops the table, or returns why it stays, such as a view that reads it. A RecordError or TransientError also makes it stay.
+  [[nodiscard]] virtual std::string remove(const Table& /*table*/) { return kCannotRemove; }
 
   // Marks the table as different from its source, until its next snapshot. Call it in write, flush or sync.
   void report_incomplete(std::string table, std::string reason) { reports_.emplace_back(std::move(table), std::move(reason)); }

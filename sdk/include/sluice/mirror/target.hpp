@@ -23,6 +23,9 @@ namespace sluice::mirror {
 // The code of an error that holds a table whose existing rows have lost values. The table then needs a snapshot.
 inline constexpr std::string_view kValuesLost = "mirror.values_lost";
 
+// The result of `remove` in a target that does not implement it.
+inline constexpr const char* kCannotRemove = "the sink cannot drop tables";
+
 // Thrown by a target without transactional DDL, if it must alter a table that earlier records of the transaction have used. The caller
 // rolls back, commits those records alone, and goes on.
 struct CommitFirst : std::exception {};
@@ -185,6 +188,21 @@ class Target {
   }
   // Calls of inspect follow for these tables, so the target may read them together.
   virtual void expect_inspections(const std::vector<TargetName>& /*targets*/) {}
+
+  // These three run after follow, for a table with TrackedTable::derived.
+  // Returns those of the derived columns that the target lacks, for example because its owner has dropped them.
+  [[nodiscard]] virtual std::vector<std::string> missing_derived(const TargetName& /*target*/, std::vector<std::string> /*names*/) {
+    return {};
+  }
+  // The next row is the first with these derived columns. The target may have them already, or add them when it writes the row.
+  virtual void add_derived(const TrackedTable& /*table*/, const std::vector<TrackedColumn>& /*columns*/) {}
+  // Whether an upsert removes the values of the fields that it lacks.
+  [[nodiscard]] virtual bool replaces_rows(const TargetName& /*target*/) { return false; }
+
+  // These two run for an existing table whose source table was renamed over that of `successor`.
+  [[nodiscard]] virtual bool has_more_rows(const TargetName& /*target*/, std::uint64_t /*count*/) { return false; }
+  // Drops the table, or returns why it stays, such as a view that reads it.
+  [[nodiscard]] virtual std::string remove(const TargetName& /*target*/, const TargetName& /*successor*/) { return kCannotRemove; }
 };
 
 // The name of a target's staging table, in the target's schema.

@@ -41,6 +41,7 @@ struct TrackedColumn {
   bool not_null = false;   // as in TableColumn
   int key_position = 0;
   cdc::TypeDetails details = {};
+  bool is_derived = false;  // the source does not describe it; see TrackedTable::derived
 
   [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 
@@ -108,6 +109,13 @@ struct TrackedTable {
   bool has_foreign_rows = false;  // with `refused`: the target has no owner, but rows that a snapshot would erase
   bool is_unchecked = false;      // it was held before the sink could look for such rows
   bool began_with_rows = false;   // it began without a snapshot, in a target that had such rows
+
+  std::set<std::string, std::less<>> derived = {};  // the fields that its rows have had beside `columns`, such as those of a transform
+  // The most rows that the sink's writes can have left in the target, or in its staging table during a reload. It is -1 once the sink has
+  // stopped counting.
+  std::int64_t rows_max = -1;
+  std::int64_t counted_commits = 0;  // since the last snapshot
+  std::string left_over = {};        // with `retired`: why the target stays, although the source has renamed the table over another
 
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);

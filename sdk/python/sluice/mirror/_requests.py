@@ -110,6 +110,12 @@ class Requests(ContextRequests):
     def _on_drop(self, table: dict[str, Any]) -> None:
         self._target.drop(_table(table))
 
+    def _on_has_more_rows(self, table: dict[str, Any], count: int) -> bool:
+        return self._target.has_more_rows(_table(table), count)
+
+    def _on_remove(self, table: dict[str, Any]) -> str | None:
+        return self._target.remove(_table(table))
+
     def _on_stored_columns(self, table: dict[str, Any]) -> list[StoredColumn]:
         columns = list(self._target.stored_columns(_table(table)))
         self._loaders[table["name"]] = {column.name: loader(column.storage) for column in columns}

@@ -60,6 +60,7 @@ class TableFacts:
     identity: str = "table"  # if it can, it changes when the table is dropped and created again
     columns: Sequence[str] | None = None  # None if the table accepts any field
     key: Sequence[str] | None = None  # None if the table has no fixed key
+    adds_columns: bool = False  # a write adds the columns that it needs, and a put replaces the whole row
 
 
 @dataclass(frozen=True)
@@ -165,7 +166,7 @@ class Predecessor:
 class TableTarget(abc.ABC):
     """RecordError and TransientError concern one table, which the engine holds and retries. Any other error fails the sink's call.
 
-    Without transactions, a crash can repeat the last call of create, alter, rename, publish or drop, also if it was half done.
+    Without transactions, a crash can repeat the last call of create, alter, rename, publish, drop or remove, also if it was half done.
     Calls come one at a time, but not always on the same thread.
     """
 
@@ -206,6 +207,21 @@ class TableTarget(abc.ABC):
     @abc.abstractmethod
     def drop(self, staging: Table) -> None:
         """Called only for a staging table, which may be missing."""
+
+    def has_more_rows(self, table: Table, count: int) -> bool:
+        """Precedes `remove`. The default reads the rows, except with Atomicity.PER_TABLE, where a target that has `remove` must override it."""
+        if self.atomicity == Atomicity.PER_TABLE:
+            return False
+        cursor = ""
+        while True:
+            page = self.read(table, RowQuery(cursor=cursor, limit=1000))
+            count, cursor = count - len(page.rows), page.cursor
+            if count < 0 or not cursor:
+                return count < 0
+
+    def remove(self, table: Table) -> str | None:
+        """Drops a table that the source has renamed over another, and returns "". Otherwise returns why it stays, or None if no table can be dropped."""
+        return None
 
     def stored_columns(self, table: Table) -> Sequence[StoredColumn]:
         """The columns whose values are decoded in operations and matches. It is called for each batch, also for a table that is missing."""

@@ -35,6 +35,11 @@ Mark Marks::columns_changed(Copy copy) {
   return {.copy = std::move(copy), .code = kColumnsChangedCode, .text = std::move(text)};
 }
 
+Mark Marks::left_over(Copy copy, std::string_view reason) {
+  std::string text = fmt::format("{} was renamed over another table, and its old copy stays: {}", copy.source, reason);
+  return {.copy = std::move(copy), .code = kDroppedCode, .text = std::move(text)};
+}
+
 std::vector<std::pair<std::string, Mark>> Marks::list(const std::string& prefix) const {
   std::vector<std::pair<std::string, Mark>> marks;
   for (const auto& [key, text] : state_.list(prefix)) {

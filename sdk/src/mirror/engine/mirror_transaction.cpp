@@ -7,6 +7,7 @@
 
 #include <sluice/blocks/batch.hpp>
 #include <sluice/change/failover.hpp>
+#include <sluice/change/fingerprint.hpp>
 
 namespace sluice::mirror {
 namespace {
@@ -17,6 +18,8 @@ using Care = Remedies::Care;
 constexpr std::size_t kRetryBytes = 16U << 20U;
 
 constexpr std::int64_t kQueueBytesMax = std::int64_t{4} << 30U;
+
+constexpr std::uint64_t kLastNamesMax = 64;
 
 std::string foreign_rows_text(const TargetName& target) {
   return fmt::format("its target {} has rows that this sink has not written", target.label());
@@ -65,6 +68,27 @@ bool has_same_database(const TrackedTable& table, const cdc::TableInfo& info) {
 
 bool mirrors_same_table(const TrackedTable& owner, const cdc::TableInfo& info) {
   return (owner.id == info.id && owner.origin == info.origin) || (owner.source == info.label() && has_same_database(owner, info));
+}
+
+// A row that makes the sink skip the events that `table` has superseded.
+TrackedTable retired_like(const TrackedTable& table, const TargetName& target, std::string source) {
+  return {.target = target,
+          .job = table.job,
+          .connector = table.connector,
+          .origin = table.origin,
+          .id = table.id,
+          .source = std::move(source),
+          .topic = table.topic,
+          .generation = table.generation,
+          .version = table.version,
+          .retired = true};
+}
+
+// Makes a `gone` marker supersede the table's events in other topics, as a snapshot would.
+void supersede_topics(TrackedTable& table, const Record& marker, std::string_view topic, const cdc::TableInfo& info) {
+  table.topic = topic;
+  table.generation = header_or_empty(marker, cdc::kGenerationHeader);
+  table.version = info.version + 1;
 }
 
 }  // namespace
@@ -241,14 +265,46 @@ const MirrorTransaction::Route& MirrorTransaction::find_route(const Event& event
   return route;
 }
 
+// The source drops a table that it had renamed over another, before a snapshot has begun under the new name. A series of migrations does
+// that if the source lags. Returns the target of the new name.
+std::optional<TargetName> MirrorTransaction::replaced_target(const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  if (event.marker != MarkerKind::kGone || info.swapped || !mirror_.replaces(info)) return std::nullopt;
+  TargetName target = target_.name_of(source_name(info, event.topic));
+  const TrackedTable& owner = tables_.lock(target.label());
+  const bool is_replaced = !owner.identity.empty() && owner.source == info.label() && owner.id != info.id;
+  return is_replaced ? std::optional(std::move(target)) : std::nullopt;
+}
+
+// Keeps the last name of a source table that has no row of its own, so that retire_if_renamed skips the lagging topic of an earlier name.
+// A target has a fixed number of such rows, because an application may replace its table every hour.
+void MirrorTransaction::remember_last_name(const TrackedTable& table) {
+  const std::uint64_t slot = cdc::Fingerprint().add(table.id).value() % kLastNamesMax;
+  tables_.lock(fmt::format("{} replaced {}", table.target.label(), slot)) = retired_like(table, table.target, table.source);
+}
+
 // A marker has no payload, so it does not show where a transform sends the table's events.
 void MirrorTransaction::route_marker(const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
   if (!retrying_ && event.marker != MarkerKind::kEnd && event.marker != MarkerKind::kMerge)
     target_.note_marker(info, event.marker, event.source.columns);
-  for (const auto& [key, listed] : tables_.current(info.id)) {
-    if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
+  const TrackedTables tables = tables_.current(info.id);
+  const std::optional<TargetName> replaced = replaced_target(event);
+  if (replaced && std::ranges::none_of(tables, [&](const auto& entry) { return owned(entry.second); })) {
+    TrackedTable unseen{.target = *replaced,
+                        .job = std::string(parts_.job),
+                        .connector = info.connector,
+                        .origin = info.origin,
+                        .id = info.id,
+                        .source = info.label()};
+    supersede_topics(unseen, event.record, event.topic, info);
+    return remember_last_name(unseen);
+  }
+  for (const auto& [key, listed] : tables) {
+    const bool is_concerned =
+        listed.topic == event.topic || (replaced && listed.connector == info.connector && listed.version <= info.version);
+    if (!owned(listed) || listed.retired || !is_concerned || (retrying_ && key != run_.key)) continue;
     // The table's old name remains while the start of the new name's snapshot is held.
     if (listed.source != info.label() && listed.version < info.version && event.marker != MarkerKind::kGone) continue;
     if (listed.has_foreign_rows && event.marker == MarkerKind::kMerge) mirror_.release(tables_.lock(key));  // the next row checks again
@@ -352,16 +408,8 @@ bool MirrorTransaction::retire_if_renamed(TrackedTable& table, const TargetName&
     const bool is_same = later.id == info.id && later.origin == info.origin && later.connector == info.connector;
     if (!is_same || later.refused || later.is_foreign_to(parts_.job) || later.topic == event.topic) continue;
     if (later.source == info.label() || later.version <= info.version) continue;
-    table = {.target = target,
-             .job = later.job,
-             .connector = later.connector,
-             .origin = later.origin,
-             .id = later.id,
-             .source = info.label(),
-             .topic = later.topic,
-             .generation = later.generation,
-             .version = later.version,
-             .retired = true};
+    if (info.version == 0 && later.generation != header_or_empty(event.record, cdc::kGenerationHeader)) continue;
+    table = retired_like(later, target, info.label());
     mirror_.skip_name(table);
     return true;
   }
@@ -381,7 +429,9 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   const bool vacant = table.id.empty() || table.retired;
   if ((vacant || !same) && info.phase == cdc::Phase::kPending && mirror_.replaces(info)) return false;
   if (table.id.empty() && stays_refused(target, event)) return false;
-  if (table.id.empty() && info.version != 0 && mirror_.replaces(info) && retire_if_renamed(table, target, event)) return false;
+  // A migration tool uses the same name for each table that it builds.
+  const bool has_no_copy = table.id.empty() || (table.retired && !same && table.columns.empty() && table.left_over.empty());
+  if (has_no_copy && mirror_.replaces(info) && retire_if_renamed(table, target, event)) return false;
   const std::string owner = other_owner(table, target, event);
   const auto is_freed = [&] {
     if (!table.held.empty()) return false;
@@ -416,7 +466,13 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   if (!vacant && !begins && mirror_.replaces(info) && (!same || info.version > table.version)) {
     table.note_loss("the sink did not receive the start of its last snapshot");
   }
-  if (!same) match_columns_by_name(table.columns, event.source.columns);
+  if (!same) {
+    if (!table.id.empty() && table.version != 0 && table.topic == event.topic && mirror_.replaces(info)) remember_last_name(table);
+    match_columns_by_name(table.columns, event.source.columns);
+    table.rows_max = mirror_.replaces(info) ? 0 : -1;
+    table.counted_commits = 0;
+  }
+  table.left_over.clear();
   table.target = target;
   if (!retrying_) table.job = parts_.job;  // any job may retry the queue of a row without one
   table.publication = info.publication;
@@ -475,8 +531,11 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
   if (event.marker == MarkerKind::kBulk) return mirror_.apply_bulk(table, event.source, bulk_event(event));
   if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change, block_);
+  const std::optional<TargetName> replaced = table.refused || table.source == info.label() ? std::nullopt : replaced_target(event);
+  if (replaced && (mirror_.remove_replaced(table, *replaced) || target_.inspect(table.target).identity.empty())) table.columns.clear();
   if (!table.refused) target_.note_abandoned(table);
   mirror_.release(table);
+  if (table.topic != event.topic) supersede_topics(table, event.record, event.topic, info);
 }
 
 BulkEvent MirrorTransaction::bulk_event(const Event& event) const {

@@ -101,6 +101,8 @@ class MirrorTransaction {
   [[nodiscard]] const Route& find_route(const Event& event);
   void route(const Event& event);
   void route_marker(const Event& event);
+  [[nodiscard]] std::optional<TargetName> replaced_target(const Event& event);
+  void remember_last_name(const TrackedTable& table);
   void note_failover(const cdc::TableInfo& info, std::string_view topic);
   [[nodiscard]] std::string other_owner(const TrackedTable& table, const TargetName& target, const Event& event);
   [[nodiscard]] bool finds_foreign_rows(const TargetName& target, const cdc::TableInfo& info);

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <sluice/blocks/batch.hpp>
+#include <sluice/mirror/table_target.hpp>
 
 #include "computed_columns.hpp"
 
@@ -15,6 +16,9 @@ namespace sluice::mirror {
 using cdc::Phase;
 
 namespace {
+
+// A count makes each commit store the table's state, so it lasts only about as long as a migration takes to fill a new table.
+constexpr std::int64_t kCountedCommitsMax = 200;
 
 // A target column that outlives its source column keeps its values, which are wrong for a new column of the same name.
 void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before, const std::vector<TrackedColumn>& after, bool refills) {
@@ -92,21 +96,21 @@ void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
     movable = movable && options_.rename_tables;
     stop_staging(old);
     require_key(old, /*discards_rows=*/movable);
+    const bool is_removed = !movable && !old.refused && !was_swapped && remove_replaced(old, table.target);
     if (movable) {
       target_.rename(old.target, table.target);
     } else if (!old.refused) {
       target_.note_abandoned(old);
     }
-    // An operator, or an attempt that did not commit, may have renamed the table already.
-    if (movable ||
-        (!old.refused && target_.inspect(old.target).identity.empty() && target_.inspect(table.target).identity == old.identity)) {
+    if (movable || (!old.refused && !is_removed && has_moved(old, table))) {
+      table.derived = old.derived;
       table.revision = old.revision;
       table.columns = old.columns;
       table.computed = old.computed;
       table.identity = old.identity;
     }
     if (!old.held.empty()) queues_.discard(key);
-    if (movable) old.columns.clear();
+    if (movable || (!old.refused && target_.inspect(old.target).identity.empty())) old.columns.clear();
     // Events of the old topic can still arrive. The retired row makes the sink skip them.
     release(old);
     old.topic = table.topic;
@@ -115,13 +119,44 @@ void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
   }
 }
 
+// An operator, or an attempt that did not commit, may have renamed the table already. That attempt may also have removed it.
+bool TableMirror::has_moved(const TrackedTable& old, const TrackedTable& table) {
+  if (!target_.inspect(old.target).identity.empty()) return false;
+  const TargetState state = target_.inspect(table.target);
+  return state.identity == old.identity && (table.columns.empty() || state != TargetState{table.identity, table.revision});
+}
+
+bool TableMirror::remove_replaced(TrackedTable& table, const TargetName& successor) {
+  if (table.target == successor) return false;
+  const std::string identity = target_.inspect(table.target).identity;
+  const std::string other = target_.inspect(successor).identity;
+  // Two names may be aliases of one table.
+  if (identity.empty() || other.empty() || (identity == other && identity != TableFacts().identity)) return false;
+  stop_staging(table);
+  require_key(table);
+  // The sink has written no row of a table that someone has created again.
+  const std::int64_t rows_max = identity == table.identity ? table.rows_max : 0;
+  if (!options_.apply_truncates || table.merges) {
+    table.left_over = "`apply_truncates` is off";
+  } else if (!options_.rename_tables) {
+    table.left_over = "the sink's settings leave migrations to you";
+  } else if (table.began_with_rows || merges(table) ||
+             (rows_max >= 0 && target_.has_more_rows(table.target, static_cast<std::uint64_t>(rows_max)))) {
+    table.left_over = "it has rows that the mirror did not write";
+  } else {
+    table.left_over = target_.remove(table.target, successor);
+  }
+  return table.left_over.empty();
+}
+
 // A target that may have other rows keeps its name.
-void TableMirror::release_old_name(const TrackedTable& table) {
+void TableMirror::release_old_name(const TrackedTable& table, bool was_swapped) {
   for (const auto& [key, listed] : tables_.current(table.id)) {
     const bool is_same = listed.id == table.id && listed.origin == table.origin && listed.connector == table.connector;
     if (!is_same || listed.retired || listed.refused || !listed.held.empty() || listed.job != table.job) continue;
     if (listed.source == table.source || listed.target == table.target || listed.version >= table.version) continue;
     TrackedTable& old = tables_.lock(key);
+    if (!was_swapped) remove_replaced(old, table.target);
     target_.note_abandoned(old);
     release(old);
   }
@@ -139,7 +174,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   // A table that was created empty begins in the phase kStreaming, and has no end marker.
   table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);
   if (!replaces(source.info)) {
-    release_old_name(table);
+    release_old_name(table, source.info.swapped);
     follow(table, source, Refill::kNone);
     if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);
     const bool repeats =
@@ -156,6 +191,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   require_key(table, /*discards_rows=*/true);
   follow(table, source, Refill::kReplace);
   table.may_defer_key = (table.may_defer_key || starts_over) && table.loading;
+  table.rows_max = table.counted_commits = 0;
   table.incomplete.clear();
   table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
   // Changes are applied only to rows that were right before.
@@ -206,7 +242,9 @@ void TableMirror::release(TrackedTable& table) {
 }
 
 void TableMirror::stop_staging(TrackedTable& table) {
-  if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
+  if (!std::exchange(table.reloading, false)) return;
+  target_.drop_staging(table.target);
+  table.rows_max = -1;
 }
 
 void TableMirror::note_phase(TrackedTable& table, const cdc::TableInfo& info) {
@@ -272,6 +310,7 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (change->operation == ChangeOperation::kTruncate && !options_.apply_truncates)
     return target_.note_ignored_truncate(table, change->offset);
   change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
+  if (live || staged) derived_.complete(table, source.columns, *change);
   if (block.rows != nullptr && optimistic_ && (live || staged) && represents_block(*change, *block.rows))
     return write_block(table, *change, block, staged);
   if (live && staged) {
@@ -281,7 +320,22 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (live || staged) write(table, info, *change, staged);
 }
 
-void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
+void TableMirror::count_rows(TrackedTable& table, const RowChange& change, bool staging) {
+  if (table.rows_max < 0 || staging != table.reloading) return;
+  const std::int64_t before = table.rows_max;
+  if (change.operation == ChangeOperation::kTruncate) {
+    table.rows_max = 0;
+  } else if (change.operation == ChangeOperation::kDelete) {
+    if (!change.row_may_be_missing && table.rows_max > 0) --table.rows_max;
+  } else if (change.row_may_be_missing || (change.expect_new && !change.changes_key)) {
+    ++table.rows_max;
+  }
+  if (table.rows_max == before || table.loading || staging || change.is_snapshot_row || !counted_.insert(&table).second) return;
+  if (++table.counted_commits > kCountedCommitsMax) table.rows_max = -1;
+}
+
+void TableMirror::write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
+  count_rows(table, change, staging);
   address_to_target(table, change);
   const Target::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
   const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
@@ -304,7 +358,10 @@ void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBloc
   ChangePosition last = *first.position;
   last.index = static_cast<std::int64_t>(index_of_row(*block.rows, block.rows->count - 1));
   const Target::WriteOptions options{.staging = staging, .optimistic = true, .may_repeat = table.key_deferred && !staging};
-  if (target_.write_block(table.target, first, *block.rows, options)) block.last_written = last;
+  count_rows(table, first, staging);
+  if (!target_.write_block(table.target, first, *block.rows, options)) return;
+  block.last_written = last;
+  if (table.rows_max >= 0) table.rows_max += block.rows->count - 1;
 }
 
 bool TableMirror::merges(const TrackedTable& table) {
@@ -349,6 +406,7 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
   if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
   require_key(table);
+  derived_.forget(table);
 
   std::vector<TrackedColumn> before = table.columns;
   if (replaced) {

@@ -2,11 +2,13 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include <sluice/mirror/engine.hpp>
 
 #include "bulk_plan.hpp"
+#include "derived_columns.hpp"
 #include "loss_log.hpp"
 #include "record_queues.hpp"
 #include "table_store.hpp"
@@ -49,6 +51,9 @@ class TableMirror {
   void begin_merge(TrackedTable& table, const EventSource& source);
   // The source no longer captures the table.
   void release(TrackedTable& table);
+  // The source has renamed the table over the one that `successor` mirrors. Drops the table's target, or sets TrackedTable::left_over.
+  // Returns whether it has dropped it.
+  bool remove_replaced(TrackedTable& table, const TargetName& successor);
   // The events of this name are skipped in favour of the table's later name.
   void skip_name(const TrackedTable& table);
   // The table is held, and the event goes to its queue.
@@ -61,7 +66,8 @@ class TableMirror {
   enum class Refill : std::uint8_t { kNone, kReplace, kMerge };  // the snapshot that follows a change of the columns
 
   void take_over_old_name(TrackedTable& table, bool was_swapped);
-  void release_old_name(const TrackedTable& table);
+  void release_old_name(const TrackedTable& table, bool was_swapped);
+  [[nodiscard]] bool has_moved(const TrackedTable& old, const TrackedTable& table);
   // Whether another source table has the same target.
   [[nodiscard]] bool merges(const TrackedTable& table);
   void note_phase(TrackedTable& table, const cdc::TableInfo& info);
@@ -70,7 +76,9 @@ class TableMirror {
   void follow(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values = nullptr);
   void follow_columns(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
-  void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
+  // Keeps TrackedTable::rows_max true to a change that is about to be written.
+  void count_rows(TrackedTable& table, const RowChange& change, bool staging);
+  void write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
   void write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging);
   // Call before anything but a snapshot row changes the table.
   void require_key(TrackedTable& table, bool discards_rows = false);
@@ -83,6 +91,8 @@ class TableMirror {
   LossLog& losses_;
   const bool optimistic_;
   BulkPlanner bulk_planner_{tables_};
+  DerivedColumns derived_{target_};
+  std::set<const TrackedTable*> counted_;  // the tables that have counted this commit
   std::map<const TrackedTable*, const EventSource*> followed_;
 };
 

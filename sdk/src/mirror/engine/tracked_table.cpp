@@ -29,6 +29,7 @@ constexpr auto kTrackedTexts = std::to_array<std::pair<std::string_view, std::st
     {"uncomputed", &TrackedTable::uncomputed},
     {"held", &TrackedTable::held},
     {"hint", &TrackedTable::hint},
+    {"left_over", &TrackedTable::left_over},
 });
 constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool TrackedTable::*>>({
     {"retired", &TrackedTable::retired},
@@ -84,6 +85,7 @@ std::string encode_columns(const std::vector<TrackedColumn>& columns) {
     std::string constraints = c.not_null ? R"(,"not_null":true)" : "";
     if (c.key_position != 0) constraints += fmt::format(R"(,"key_position":{})", c.key_position);
     if (!c.details.empty()) constraints += R"(,"details":)" + c.details.encode();
+    if (c.is_derived) constraints += R"(,"derived":true)";
     if (!list.empty()) list += ',';
     list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}{}}})", c.id, json_quote(c.name),
                         json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base + constraints,
@@ -107,7 +109,8 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
                        .generated = column["generated"].as_bool().value_or(false),
                        .not_null = column["not_null"].as_bool().value_or(false),
                        .key_position = static_cast<int>(column["key_position"].as_int64().value_or(0)),
-                       .details = cdc::TypeDetails::decode(column["details"])});
+                       .details = cdc::TypeDetails::decode(column["details"]),
+                       .is_derived = column["derived"].as_bool().value_or(false)});
   }
   return columns;
 }
@@ -128,8 +131,12 @@ std::string TrackedTable::encode() const {
     if (this->*member) out += fmt::format(R"(,"{}":true)", name);
   }
   if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
-  for (const std::string& name : unsent) out += (name == *unsent.begin() ? R"(,"unsent":[)" : ",") + json_quote(name);
-  if (!unsent.empty()) out += ']';
+  const auto append_names = [&](std::string_view member, const auto& names) {
+    for (const std::string& name : names) out += (name == *names.begin() ? fmt::format(R"(,"{}":[)", member) : ",") + json_quote(name);
+    if (!names.empty()) out += ']';
+  };
+  append_names("unsent", unsent);
+  append_names("derived", derived);
   for (const auto& [name, column] : computed) {
     out += name == computed.begin()->first ? R"(,"computed":[)" : ",";
     out += fmt::format(R"({{"name":{},"scope":{},"digest":{},"serial":{},"target":{}}})", json_quote(name), json_quote(column.scope),
@@ -138,6 +145,7 @@ std::string TrackedTable::encode() const {
   if (!computed.empty()) out += ']';
   if (recurrences != 0 && !incomplete.empty()) out += fmt::format(R"(,"recurrences":{})", recurrences);
   if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
+  if (rows_max >= 0) out += fmt::format(R"(,"rows_max":{},"counted_commits":{})", rows_max, counted_commits);
   return out + '}';
 }
 
@@ -152,6 +160,9 @@ TrackedTable TrackedTable::decode(std::string_view text) {
   table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
   for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
   for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());
+  for (const JsonValue name : root["derived"]) table.derived.emplace(name.text());
+  table.rows_max = root["rows_max"].as_int64().value_or(-1);
+  table.counted_commits = root["counted_commits"].as_int64().value_or(0);
   for (const JsonValue column : root["computed"]) {
     table.computed[std::string(column["name"].text())] = {.scope = std::string(column["scope"].text()),
                                                           .digest = column["digest"].as_int64().value_or(0),

@@ -190,6 +190,20 @@ void Definitions::finish_rename(const std::string& to) {
   work_.layouts.save(to, layout);
 }
 
+std::string Definitions::remove(const std::string& table, const std::string& successor) {
+  drop_staging(table);
+  try {
+    if (std::string obstacle = work_.target.remove(work_.layouts.live(table)); !obstacle.empty()) return obstacle;
+  } catch (const OutcomeError& error) {
+    if (error.outcome().scope != OutcomeScope::kRecord) throw;
+    return error.what();
+  }
+  // As after a rename, the table does not count as dropped by its owner while the transaction has not committed.
+  const Layout& old = work_.layouts.get(table);
+  work_.layouts.save(table, {.source_id = old.source_id, .staging_identity = old.staging_identity, .moved_to = successor});
+  return "";
+}
+
 void Definitions::begin_staging(const std::string& table) {
   drop_staging(table);
   work_.target.create(work_.layouts.staging(table));

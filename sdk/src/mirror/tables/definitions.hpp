@@ -32,6 +32,8 @@ class Definitions {
   // Throws an error of the scope record if the table cannot have the definition.
   void follow(const Wanted& wanted);
   void rename(const std::string& from, const std::string& to);
+  // Drops a table whose source table is now that of `successor`, or returns why it stays.
+  [[nodiscard]] std::string remove(const std::string& table, const std::string& successor);
 
   void begin_staging(const std::string& table);
   // Throws an error with the code kValuesLost unless the staging table has all the rows that were written to it.

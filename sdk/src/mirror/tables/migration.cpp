@@ -20,6 +20,7 @@ void take_type(TrackedColumn& column, const TrackedColumn& wanted) {
   column.base_type = wanted.base_type;
   column.base_modifier = wanted.base_modifier;
   column.details = wanted.details;
+  column.is_derived = wanted.is_derived;
 }
 
 }  // namespace
@@ -106,7 +107,7 @@ void Migration::match_columns() {
   if (!is_traced_) return;
   const bool is_same_table = std::exchange(layout_.source_id, wanted_.source_id) == wanted_.source_id;
   for (TrackedColumn& column : layout_.columns) {
-    if (!is_same_table) column.id = 0;
+    if (!is_same_table || column.is_derived) column.id = 0;
   }
   for (TrackedColumn& column : layout_.columns) {
     const auto same = std::ranges::find(wanted_.columns, column.name, &TrackedColumn::name);

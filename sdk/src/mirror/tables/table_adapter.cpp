@@ -2,6 +2,7 @@
 #include "table_adapter.hpp"
 
 #include <algorithm>
+#include <iterator>
 
 #include <fmt/format.h>
 
@@ -116,7 +117,7 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
   // An attempt that did not commit may have created a staging table before the target was dropped.
   if (exists || work_.inspect(work_.layouts.staging(table.target.table).name)) definitions_.drop_staging(table.target.table);
   if (!exists) return;
-  work_.marks.add(dropped_mark(copy_of(table)));
+  work_.marks.add(table.left_over.empty() ? dropped_mark(copy_of(table)) : Marks::left_over(copy_of(table), table.left_over));
   Layout layout = work_.layouts.get(table.target.table);
   if (layout.source == table.source) layout.source.clear();
   work_.layouts.save(table.target.table, layout);
@@ -195,15 +196,15 @@ void TableAdapter::begin_refill(const TrackedTable& table) {
 std::string TableAdapter::follow(const SchemaChange& change) {
   const TrackedTable& table = *change.table;
   const std::string& name = change.target.table;
-  const Wanted wanted{.copy = copy_of(table),
-                      .topic = table.topic,
-                      .source_id = change.has_column_ids && !change.merges ? table.origin + '/' + table.id : "",
-                      .columns = change.after,
-                      .refills = change.refills,
-                      .can_reload = !change.shared,
-                      .was_loaded = was_loaded(table),
-                      .keeps_rows = change.keeps_rows,
-                      .definition = std::string(change.definition)};
+  Wanted wanted{.copy = copy_of(table),
+                .topic = table.topic,
+                .source_id = change.has_column_ids && !change.merges ? table.origin + '/' + table.id : "",
+                .columns = change.after,
+                .refills = change.refills,
+                .can_reload = !change.shared,
+                .was_loaded = was_loaded(table),
+                .keeps_rows = change.keeps_rows,
+                .definition = std::string(change.definition)};
   const bool is_same_table = !wanted.source_id.empty() && work_.layouts.get(name).source_id == wanted.source_id;
   if (is_same_table && was_moved(change.target)) {
     // A crash has interrupted the rename, and the events of the old topic have come first. The repeated rename discards them.
@@ -229,6 +230,9 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   }
   if (wanted.was_loaded && !change.refills)
     work_.state.set(kAdoptedEntries + table.source, table.topic + ' ' + columns_checksum(change.after));
+  for (TrackedColumn& column : derived_columns(name)) {
+    if (std::ranges::count(change.after, column.name, &TrackedColumn::name) == 0) wanted.columns.push_back(std::move(column));
+  }
   definitions_.follow(wanted);
   const auto is_gone = [&](const TrackedColumn& old) {
     return std::ranges::none_of(change.after, [&](const TrackedColumn& column) { return column.id == old.id && column.name == old.name; });
@@ -247,6 +251,57 @@ std::vector<std::string> TableAdapter::missing_generated(const TargetName& targe
   const auto present = definitions_.inspect(target.table).value_or(TableFacts()).columns.value_or(std::vector<std::string>());
   std::erase_if(names, [&](const std::string& name) { return std::ranges::count(present, name) > 0; });
   return names;
+}
+
+std::vector<TrackedColumn> TableAdapter::derived_columns(const std::string& table) {
+  std::vector<TrackedColumn> columns;
+  std::ranges::copy_if(work_.layouts.get(table).columns, std::back_inserter(columns), &TrackedColumn::is_derived);
+  if (columns.empty() || work_.layouts.get(table).is_outdated) return columns;
+  const auto present = definitions_.inspect(table).value_or(TableFacts()).columns.value_or(std::vector<std::string>());
+  std::erase_if(columns, [&](const TrackedColumn& column) { return std::ranges::count(present, column.name) == 0; });
+  return columns;
+}
+
+// Only a table with fixed columns needs the derived ones in its layout.
+bool TableAdapter::replaces_rows(const TargetName& target) {
+  const auto facts = definitions_.inspect(target.table);
+  return !facts || !facts->columns || facts->adds_columns;
+}
+
+std::vector<std::string> TableAdapter::missing_derived(const TargetName& target, std::vector<std::string> names) {
+  if (names.empty() || replaces_rows(target)) return {};
+  for (const TrackedColumn& column : derived_columns(target.table)) std::erase(names, column.name);
+  return names;
+}
+
+void TableAdapter::add_derived(const TrackedTable& table, const std::vector<TrackedColumn>& columns) {
+  if (replaces_rows(table.target)) return;
+  const Layout& layout = work_.layouts.get(table.target.table);
+  Wanted wanted{.copy = copy_of(table), .topic = table.topic, .columns = layout.columns};
+  std::erase_if(wanted.columns, [](const TrackedColumn& column) { return column.is_derived; });
+  if (std::ranges::count(wanted.columns, 0, &TrackedColumn::id) == 0) wanted.source_id = layout.source_id;
+  for (const std::vector<TrackedColumn>& derived : {derived_columns(table.target.table), columns}) {
+    for (const TrackedColumn& column : derived) {
+      if (std::ranges::count(wanted.columns, column.name, &TrackedColumn::name) == 0) wanted.columns.push_back(column);
+    }
+  }
+  definitions_.follow(wanted);
+}
+
+// A table that cannot be read may have any rows.
+bool TableAdapter::has_more_rows(const TargetName& target, std::uint64_t count) {
+  work_.barrier(target.table);
+  try {
+    return work_.target.has_more_rows(work_.layouts.live(target.table), count);
+  } catch (const OutcomeError& error) {
+    if (!is_table_fault(error)) throw;
+    work_.context.log(LogLevel::kWarn, fmt::format("cannot count the rows of {}: {}", target.label(), error.what()));
+    return true;
+  }
+}
+
+std::string TableAdapter::remove(const TargetName& target, const TargetName& successor) {
+  return definitions_.remove(target.table, successor.table);
 }
 
 TrackedTable TableAdapter::stored_owner(const std::string& table) const {

@@ -39,6 +39,11 @@ class TableAdapter final : public Target, public UncommittedEffects {
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   void rename(const TargetName& from, const TargetName& to) override;
+  [[nodiscard]] std::vector<std::string> missing_derived(const TargetName& target, std::vector<std::string> names) override;
+  void add_derived(const TrackedTable& table, const std::vector<TrackedColumn>& columns) override;
+  [[nodiscard]] bool replaces_rows(const TargetName& target) override;
+  [[nodiscard]] bool has_more_rows(const TargetName& target, std::uint64_t count) override;
+  [[nodiscard]] std::string remove(const TargetName& target, const TargetName& successor) override;
   [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
   void finish_staging(const TrackedTable& table) override;
@@ -71,6 +76,8 @@ class TableAdapter final : public Target, public UncommittedEffects {
   // As of the start of the transaction. Its id is empty if there is none.
   [[nodiscard]] TrackedTable stored_owner(const std::string& table) const;
   void stop_retries(const std::string& table);
+  // The derived columns of the table's layout, without those that its owner has dropped.
+  [[nodiscard]] std::vector<TrackedColumn> derived_columns(const std::string& table);
   void begin_refill(const TrackedTable& table);
   void check_single_writer(const Wanted& wanted);
   void check_not_shared(const Copy& copy);

@@ -5,6 +5,18 @@
 
 namespace sluice::mirror {
 
+bool TableTarget::has_more_rows(const Table& table, std::uint64_t count) {
+  constexpr std::size_t kPageRows = 1000;
+  RowPage page;
+  do {
+    const std::string cursor = std::move(page.cursor);
+    page = read(table, {.cursor = cursor, .limit = kPageRows});
+    if (page.rows.size() > count) return true;
+    count -= page.rows.size();
+  } while (!page.cursor.empty());
+  return false;
+}
+
 void validate_table_template(const std::string& pointer, std::string_view pattern) {
   std::string rest(pattern);
   for (const std::string_view stable :

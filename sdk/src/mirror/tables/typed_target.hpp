@@ -26,6 +26,8 @@ class TypedTarget final : public TableTarget {
   void rename(const Table& from, const std::string& to) override { uncached().rename(from, to); }
   void publish(const Table& staging, bool redefines) override;
   void drop(const Table& staging) override { uncached().drop(staging); }
+  [[nodiscard]] bool has_more_rows(const Table& table, std::uint64_t count) override { return target_.has_more_rows(table, count); }
+  [[nodiscard]] std::string remove(const Table& table) override { return uncached().remove(table); }
 
   void write(const Table& table, const RowOperation& operation) override;
   [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows) override;

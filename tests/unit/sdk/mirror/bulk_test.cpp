@@ -160,7 +160,8 @@ TEST_F(BulkTest, AfterASwapTheTargetKeepsItsName) {
   EXPECT_EQ(db.tables.at("t1").identity, identity);
   EXPECT_EQ(rows_of(db, "t1"), source.rows_of(successor));
   EXPECT_EQ(rows_of(db, "t1r"), source.rows_of(old));
-  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.dropped public.t2"));
+  EXPECT_FALSE(db.tables.contains("t2"));
+  EXPECT_THAT(sink.conditions(), ::testing::IsEmpty());
 }
 
 }  // namespace

@@ -134,6 +134,12 @@ void MemoryTarget::drop(const Table& staging) {
   define([&](MemoryTables& tables) { tables.erase(staging.name); });
 }
 
+std::string MemoryTarget::remove(const Table& table) {
+  if (db_.viewed.contains(table.name)) return "a view reads it";
+  drop(table);
+  return "";
+}
+
 std::vector<StoredColumn> MemoryTarget::stored_columns(const Table& table) {
   std::vector<StoredColumn> columns;
   const auto found = view().find(table.name);

@@ -33,6 +33,7 @@ struct Database {
   bool rejects_poison = false;  // a value that contains "poison" is rejected
   bool rounds = false;          // a text such as "v123" does not fit, and becomes "v1"
   MemoryTables tables = {};
+  std::set<std::string> viewed = {};  // the tables that a view reads
   std::map<std::string, std::string> state = {};
   std::uint64_t identities = 0;
   std::uint64_t rejections = 0;                               // of poison
@@ -55,6 +56,7 @@ class MemoryTarget final : public TableTarget {
   void rename(const Table& from, const std::string& to) override;
   void publish(const Table& staging, bool redefines) override;
   void drop(const Table& staging) override;
+  [[nodiscard]] std::string remove(const Table& table) override;
   [[nodiscard]] std::vector<StoredColumn> stored_columns(const Table& table) override;
   void write(const Table& table, const RowOperation& operation) override;
   void flush() override;

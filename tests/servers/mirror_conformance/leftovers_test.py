@@ -1,0 +1,187 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A mirror keeps neither the working tables of migrations nor the values of derived columns whose input is gone.
+
+Usage: BUILD ADAPTER SOURCE [unittest's arguments], with sdk/python in PYTHONPATH.
+"""
+import contextlib
+import importlib
+import json
+import secrets
+import sys
+import tempfile
+import unittest
+from decimal import Decimal
+from pathlib import Path
+
+from sluice.mirror_conformance.job import Job, Product
+from sluice.mirror_conformance.processes import wait
+from sluice.mirror_conformance.sources import SOURCES
+from tests.support.command_line import BUILD, PROGRAM
+
+ADAPTER, DIALECT = sys.argv[2:4]
+PATIENCE = 120
+TRANSFORMS = """transforms = [
+  { type = "add_fields", copy = { "after.coupon" = "after.doc.coupon", "after.total" = "after.doc.total", "after.tag" = "after.meta.tag" } },
+  { type = "add_fields", fields = { "after.size" = "large" }, when = { field = "after.n", at_least = 10 } },
+  { type = "lookup", file = "names.csv", field = "after.meta.tag", key_column = "tag", value_column = "name", target = "after.name" },
+  { type = "jq", program = 'if .after.n == 10 then .after.ten = "yes" else . end' },
+]
+"""
+DERIVED = ("coupon", "total", "tag", "size", "name", "ten")
+
+
+def rebuild(table, working, column):
+    """The first half of a migration that adds a column."""
+    return f"""CREATE TABLE {working} (id int PRIMARY KEY, v varchar(20), {column} int);
+               INSERT INTO {working} SELECT id, v, id FROM {table};"""
+
+
+def replace(table, working):
+    return f"DROP TABLE {table}; ALTER TABLE {working} RENAME TO {table};"
+
+
+class Leftovers(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.source = SOURCES[DIALECT](cls.enterClassContext(contextlib.ExitStack()), None, None)
+
+    def setUp(self):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-leftovers-")))
+        self.database = f"shop_{secrets.token_hex(4)}"
+        self.source.create(self.database)
+        (directory / "copy").mkdir()
+        adapter = importlib.import_module(f"tests.servers.mirror_conformance.{ADAPTER}").Adapter
+        self.destination = adapter(f"copy_{secrets.token_hex(4)}", directory / "copy")
+        self.job = Job(Product(PROGRAM, [BUILD / "plugins"]), directory / "job", self.source, self.database, self.destination)
+        self.addCleanup(self.job.kill)
+
+    def sql(self, script):
+        self.source.sql(self.database, script)
+
+    def create(self, *tables):
+        self.sql("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, v varchar(20)); INSERT INTO {name} VALUES (1, 'a'), (2, 'b');" for name in tables))
+
+    def copies(self):
+        """By their names at the source. The shortest name is the table's own, and a longer one that of its view."""
+        names = sorted(self.destination.tables(), key=len, reverse=True)
+        return {name.split(".")[-1]: name for name in names if "sluice" not in name and "checkpoints" not in name}
+
+    def eventually(self, problem):
+        found = ""
+
+        def is_solved():
+            nonlocal found
+            self.job.flush()
+            try:
+                found = problem()
+            except Exception as error:  # of any client, for a table that has yet to appear
+                found = repr(error)
+            return not found
+
+        if not wait(is_solved, PATIENCE, 0.2):
+            self.fail(f"{found}\n{self.job.log_tail()}")
+
+    def converge(self, kept=(), warnings=()):
+        """The destination has the source's tables and those in `kept`. Each warning contains one of `warnings`, and each of those occurs."""
+        expected = self.source.read(self.database)
+
+        def problem():
+            status, copies = self.job.status(), self.copies()
+            named = {text: [name for name in warnings if "mirror.dropped" in text and name in text] for text in status.complaints}
+            if not all(named.values()) or {name for names in named.values() for name in names} != set(warnings):
+                return f"the warnings are {status.complaints}"
+            if copies.keys() != {*expected, *kept} or {*status.source_states.values(), *status.sink_states.values()} != {"streaming"}:
+                return f"the tables are {sorted(copies)}: {status}"
+            return "".join(table.difference(list(self.destination.rows(copies[name]))) for name, table in expected.items())
+
+        self.eventually(problem)
+
+    def test_a_table_that_is_renamed_over_another_leaves_no_copy(self):
+        self.create("users", "orders", "items")
+        self.job.start()
+        self.sql(rebuild("users", "users_next", "a") + rebuild("orders", "orders_next", "a"))
+        self.converge()
+        swap = {"mysql": "RENAME TABLE orders TO orders_before, orders_next TO orders;",
+                "postgres": "BEGIN; ALTER TABLE orders RENAME TO orders_before; ALTER TABLE orders_next RENAME TO orders; COMMIT;"}
+        self.sql(replace("users", "users_next") + swap[DIALECT] + "INSERT INTO users VALUES (3, 'c', 3);")
+        self.converge()
+        self.sql(rebuild("items", "work_0", "a"))
+        self.converge()
+        self.job.kill()
+        missed = [("users", "users_next", "b"), ("users", "work_1", "c"), ("users", "users_next", "d")]
+        # PostgreSQL logs no rename, so there work_0 would look like a table that was only dropped.
+        missed += [("items", "work_2", "b")] * (DIALECT == "mysql")
+        self.sql(replace("items", "work_0") + "".join(rebuild(table, working, column) + replace(table, working) for table, working, column in missed))
+        self.job.start()
+        self.converge()
+
+    def test_a_kill_during_the_rename_leaves_no_copy(self):
+        tables = [f"t{n}" for n in range(6)]
+        self.create(*tables)
+        self.job.start()
+        self.sql("".join(rebuild(name, name + "_next", "a") for name in tables))
+        self.converge()
+        self.sql("".join(replace(name, name + "_next") for name in tables))
+        self.assertTrue(wait(lambda: self.job.flush() or len(self.copies()) < 2 * len(tables), PATIENCE, 0.005))
+        self.job.kill()
+        self.job.start()
+        self.converge()
+
+    def test_a_copy_that_others_use_stays_and_is_named(self):
+        uses = {name: use for name in ("insert", "add_view", "add_foreign_key") if (use := getattr(self.destination, name, None))}
+        self.create(*(f"with_{name}" for name in uses), "unused")
+        self.job.start()
+        self.sql("".join(rebuild(table, table + "_next", "a") for table in self.source.read(self.database)))
+        self.converge()
+        for name, use in uses.items():
+            use(self.copies()[f"with_{name}_next"])
+        others = self.copies().keys() - self.source.read(self.database).keys()
+        kept = [f"with_{name}_next" for name in uses]
+        self.sql("".join(replace(table.removesuffix("_next"), table) for table in [*kept, "unused_next"]))
+        self.converge(kept=[*kept, *others], warnings=kept)
+        self.job.kill()
+        self.job.start()
+        self.converge(kept=[*kept, *others], warnings=kept)
+
+    def test_a_derived_column_becomes_null_with_its_input(self):
+        for directory in self.job.directory, self.job.files["sink"].parent:
+            (directory / "names.csv").write_text("tag,name\nx,Xavier\n")
+        self.job.files["sink"].write_text(self.job.files["sink"].read_text() + TRANSFORMS)
+        kind = {"postgres": "jsonb", "mysql": "json"}[DIALECT]
+        # PostgreSQL stores such a document out of line, and leaves it out of an update that does not change it.
+        large = json.dumps({"coupon": "spring", "total": 10, "text": secrets.token_hex(5000)})
+        self.sql(f"""CREATE TABLE orders (id int PRIMARY KEY, n int, doc {kind}, meta {kind});
+                     INSERT INTO orders VALUES (1, 0, '{{}}', '{{}}');""")
+        expected = {1: {}}
+
+        def check(script, changed):
+            self.sql(script)
+            expected.update(changed)
+
+            def problem():
+                rows = self.destination.rows(self.copies()["orders"])
+                found = {int(row["id"]): {name: Decimal(str(row[name])) if name == "total" else row[name] for name in DERIVED if row.get(name) is not None}
+                         for row in rows}
+                status = self.job.status()
+                is_right = found == expected and not status.complaints and status.sink_states == {"orders": "streaming"}
+                return "" if is_right else f"{found}: {status}"
+
+            self.eventually(problem)
+
+        self.job.start()
+        check("", {})
+        full = {"coupon": "spring", "total": 10, "tag": "x", "size": "large", "name": "Xavier", "ten": "yes"}
+        check("".join(f"""INSERT INTO orders VALUES ({key}, 10, '{large}', '{{"tag": "x"}}');""" for key in (2, 3, 4, 5)), dict.fromkeys((2, 3, 4, 5), full))
+        self.job.kill()
+        self.job.start()
+        check("""UPDATE orders SET doc = '{"total": 3}' WHERE id = 2; UPDATE orders SET n = 1, meta = '{}' WHERE id = 3;
+                 UPDATE orders SET n = 1, doc = NULL, meta = NULL WHERE id = 4;""",
+              {2: {name: value for name, value in full.items() if name != "coupon"} | {"total": 3}, 3: {"coupon": "spring", "total": 10}, 4: {}})
+        # The rename makes the source read the table again.
+        self.sql(f"CREATE TABLE rebuilt (id int PRIMARY KEY, n int, doc {kind}, meta {kind});"
+                 "INSERT INTO rebuilt SELECT id, n, CASE WHEN id = 5 THEN NULL ELSE doc END, meta FROM orders;")
+        check(replace("orders", "rebuilt"), {5: {name: value for name, value in full.items() if name not in ("coupon", "total")}})
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[4:]])
