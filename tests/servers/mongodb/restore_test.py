@@ -176,8 +176,10 @@ class Mirrors(Restored):
         self.assert_equal(targets)
 
     def test_a_new_replica_set_with_other_documents_is_reloaded(self):
+        self.deploy_events()
         targets = self.start_mirror("postgres")
-        self.await_idle_position("postgres_source")
+        for key in "postgres_source", "events_source":
+            self.await_idle_position(key)
         self.daemon.stop()
         self.server.stop()
         shutil.rmtree(self.server.directory / "data")
@@ -187,8 +189,9 @@ class Mirrors(Restored):
         self.open_shop()
         self.db.command("createUser", "reader", pwd=PASSWORD, roles=["read"])
         self.db.orders.insert_one({"_id": "new"})
-        self.drain()
-        self.assert_equal(targets)
+        self.daemon.start()
+        self.await_equal(targets)
+        wait_for(lambda: RESTORED in str(self.daemon.status("events_source")["last_error"]), "the other job to stop")
 
 
 class OtherEnvelopes(Restored):
@@ -241,6 +244,22 @@ class Unchanged(Restored):
         self.assertNotIn(RESTORED, self.daemon.log())
         self.assertEqual(self.daemon.log().count("reading the snapshot"), snapshots)
         self.assertEqual(self.problems("events"), [])
+
+    def test_the_collection_of_the_last_event_can_be_deselected(self):
+        (target,) = self.mirror("postgres")
+        self.deploy_events()
+        self.daemon.start()
+        self.await_equal([target])
+        self.db.logs.insert_one({})
+        for key in "postgres_source", "events_source":
+            self.await_idle_position(key)
+        self.daemon.stop()
+        self.job(target, exclude_tables=["logs"])
+        self.deploy_events(collection="orders")
+        self.db.orders.insert_one({"_id": "later"})
+        self.assertNotRegex(self.drain(), f"{RESTORED}|reading the snapshot")
+        self.assert_equal([target], "orders")
+        self.assertIn("later", self.daemon.read("events.json"))
 
 
 if __name__ == "__main__":

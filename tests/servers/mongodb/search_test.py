@@ -55,6 +55,11 @@ class Search(MirrorCase):
         self.assertEqual([self.found({"query_string": {"query": word}}) for word in ("request", "spring", "edition")], [[4], [2], [2]])
         self.assertEqual(self.found({"term": {"doc.version.keyword": "1.10"}}), [1])
 
+    def test_declared_columns_are_searched_and_sorted(self):
+        self.deliver(columns={"books.title": "string", "books.price": "decimal(10,2)", "books.sold": "timestamptz from sold.at"})
+        self.assertEqual(self.found({"match": {"title": "war"}}), [1, 2])
+        self.assertEqual([self.found(sort=name) for name in ("price", "sold", "title.keyword")], [[2, 3, 1], [3, 2, 1], [3, 2, 1]])
+
     def test_an_existing_index_keeps_its_keywords(self):
         self.deliver(edition=3)
         self.db.books.insert_one({"_id": 4, "title": "Emma", "author": "Jane Austen"})
