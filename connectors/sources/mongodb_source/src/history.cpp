@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::int64_t kClusterSecond = std::int64_t{1} << 32U;
 constexpr std::int32_t kScanEvents = 1000;
+constexpr std::uint64_t kMissesPerScan = 4;
 constexpr Duration kScanWait{1};
 constexpr Duration kCheckWait{20};
 constexpr std::uint64_t kSearchNsMax = 5'000'000'000;
@@ -78,11 +79,15 @@ std::optional<std::string> History::find_loss(const Landmark& landmark) {
                      us_to_rfc3339(std::int64_t{seconds_of(landmark.time)} * 1'000'000));
 }
 
-History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& last) {
+History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t patience_ns, std::uint64_t deadline_ns, Landmark& last) {
   try {
     Cursor stream = watch(from, until);
     bool is_complete = false;
-    for (std::int64_t count = 0; !is_complete && count < kScanEvents && !stream.has_ended() && context_.monotonic_ns() < deadline_ns;) {
+    std::int64_t count = 0;
+    const auto has_time = [&] {
+      return context_.monotonic_ns() < (count < kScanEvents ? deadline_ns : std::min(patience_ns, deadline_ns));
+    };
+    while (!is_complete && !stream.has_ended() && has_time()) {
       const std::vector<BsonValue> events = stream.next(kScanWait, kScanEvents);
       count += std::ssize(events);
       if (!events.empty()) last = {.scope = scope_, .time = time_of_event(events.back()), .wall_ms = events.back()["wallTime"].number()};
@@ -100,18 +105,21 @@ Landmark History::search(Landmark last) {
   const std::uint64_t start_ns = context_.monotonic_ns();
   const std::uint64_t deadline_ns = start_ns + kSearchNsMax;
   const std::int64_t now = session_.time();
-  if (now == 0) throw_server_behind();  // it has just started, and cannot sign a time yet
+  if (now == 0) throw_server_behind();                      // it has just started, and cannot sign a time yet
   std::int64_t low = std::max(last.time, searched_until_);  // nothing more can be learned up to this time
   std::int64_t high = now + 1;                              // no event has this time or a later one
   bool bisects = false;
+  std::uint64_t miss_ns = 0;  // the duration of a scan without events, which reading on may save
   for (std::int64_t span = 0; high - low > 1 && context_.monotonic_ns() < deadline_ns;) {
     // A stream that starts at `now` would have reached it before reading anything.
     const std::int64_t from = std::min(now - 1, bisects ? std::midpoint(low, high) : std::max(now - 1 - span, low + 1));
     span = std::max(kClusterSecond, span + std::min(span, now - span));
-    const Scan result = scan(from, now, deadline_ns, last);
+    const std::uint64_t scan_start_ns = context_.monotonic_ns();
+    const Scan result = scan(from, now, scan_start_ns + (kMissesPerScan * miss_ns), deadline_ns, last);
     if (result == Scan::kComplete && last.time >= from) break;
     if (result == Scan::kComplete) {
       high = from;
+      miss_ns = context_.monotonic_ns() - scan_start_ns;
     } else {
       low = std::max(from, last.time);
       bisects = true;

@@ -43,8 +43,8 @@ class History {
 
   [[nodiscard]] Cursor watch(std::int64_t from, std::int64_t visible_time);
   [[nodiscard]] bool has_event(const Landmark& landmark);
-  // Reads a limited number of the events between two times, and moves `last` to each.
-  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& last);
+  // Reads the events between two times, and moves `last` to each. It stops early after a full batch, once `patience_ns` has passed.
+  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::uint64_t patience_ns, std::uint64_t deadline_ns, Landmark& last);
   [[nodiscard]] Landmark search(Landmark last);
 
   Session& session_;
