@@ -2,6 +2,7 @@
 #include "runtime/config/hidden_columns.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include "runtime/transform/hiding/hiding_step.hpp"
@@ -9,72 +10,82 @@
 namespace sluice::config {
 namespace {
 
-// One path of a step. Each member is a dotted path with a final dot, and is cut off before an index or wildcard.
+// The paths in this file are names, each followed by a dot. They have no numbers, because a step passes through an array without one.
+std::string without_indexes(std::string_view dotted) {
+  std::string path;
+  for (const auto part : std::views::split(dotted, '.')) {
+    if (!std::ranges::all_of(part, [](char c) { return c >= '0' && c <= '9'; })) path.append(part.begin(), part.end()) += '.';
+  }
+  return path;
+}
+
+// What one entry of a step's `fields` reaches.
 struct HiddenPlaces {
-  std::size_t step = 0;
-  std::string_view row{};  // the prefix of a column in this step's paths
-  std::optional<std::string> column{};
+  std::optional<std::string> in_row{};
   std::optional<std::string> in_document{};
+  bool is_partial = false;  // the paths end before an index or wildcard, so the step hides only a part of them
 };
 
-HiddenPlaces hidden_places(const transform::HidingStep& step, const transform::FieldRoute& route, bool is_unwrapped) {
+HiddenPlaces hidden_places(const transform::HidingStep& step, const transform::FieldRoute& route, std::string_view row_prefix) {
+  HiddenPlaces places;
   std::string path;
   for (const transform::Path::Segment& segment : route) {
-    if (segment.type != transform::Path::Segment::Type::kName) break;
-    path += segment.name + '.';
+    places.is_partial = places.is_partial || segment.type != transform::Path::Segment::Type::kName;
+    if (!places.is_partial) path += without_indexes(segment.name);
   }
   const auto strip = [&path](std::string_view prefix) { return path.starts_with(prefix) && (path.erase(0, prefix.size()), true); };
-  HiddenPlaces places{.row = is_unwrapped ? "" : "after."};
-  const bool is_in_row = strip(places.row) || path.empty();
+  const bool is_in_row = strip(row_prefix) || path.empty();
   if (strip("doc.")) {
     // Deleting the whole document leaves a table of the declared columns.
-    if (route.back().name != "doc" || !path.empty() || step.kind != transform::HidingStep::Kind::kDelete) places.in_document = path;
+    if (places.is_partial || !path.empty() || step.kind != transform::HidingStep::Kind::kDelete) places.in_document = path;
     return places;
   }
-  if (is_in_row) places.column = path;
-  if (!is_unwrapped || path.empty()) places.in_document = path;
+  if (is_in_row) places.in_row = path;
+  // In an envelope, the step finds the document's field by itself.
+  if (!row_prefix.empty() || path.empty()) places.in_document = path;
   return places;
 }
 
-std::vector<HiddenPlaces> all_hidden_places(std::span<const transform::Value> steps) {
-  std::vector<HiddenPlaces> found;
-  bool is_unwrapped = false;
-  for (std::size_t i = 0; i < steps.size(); ++i) {
-    const transform::Value* const type = steps[i].find("type");
-    is_unwrapped = is_unwrapped || (type != nullptr && type->text() == "unwrap_envelope");
-    const auto step = transform::HidingStep::read(steps, i);
-    if (!step) continue;
-    for (const transform::HidingStep::Field& field : step->fields)
-      found.emplace_back(hidden_places(*step, field.route, is_unwrapped)).step = i;
+struct ValueCopy {
+  std::optional<std::string> HiddenPlaces::* place;
+  std::string path;
+};
+
+// Returns the part of `to` that has a value which the step hides in `from`, unless the step hides that part too.
+std::optional<std::string> unhidden_part(std::span<const HiddenPlaces> hidden, const ValueCopy& from, const ValueCopy& to) {
+  for (const HiddenPlaces& each : hidden) {
+    const std::optional<std::string>& path = each.*from.place;
+    if (!path || (!path->starts_with(from.path) && !from.path.starts_with(*path))) continue;
+    std::string part = to.path + path->substr(std::min(path->size(), from.path.size()));
+    const auto covers_part = [&](const HiddenPlaces& other) {
+      return !other.is_partial && other.*to.place && part.starts_with(*(other.*to.place));
+    };
+    if (std::ranges::none_of(hidden, covers_part)) return part.substr(0, part.size() - 1);
   }
-  return found;
+  return std::nullopt;
 }
 
 }  // namespace
 
 std::optional<UnhiddenCopy> find_unhidden_copy(std::span<const transform::Value> steps, const transform::Value& columns) {
   constexpr std::string_view kPathKeyword = " from ";
-  const std::vector<HiddenPlaces> hidden = all_hidden_places(steps);
-  const auto first_hiding = [&](auto place, const std::string& path) {
-    return std::ranges::find_if(hidden, [&](const HiddenPlaces& each) {
-      const std::optional<std::string>& own = each.*place;
-      return own && (own->starts_with(path + '.') || (path + '.').starts_with(*own));
-    });
-  };
-  for (const transform::Field& entry : columns.fields()) {
-    const std::string name(entry.name.substr(entry.name.rfind('.') + 1));
-    const std::size_t keyword = entry.value.text().find(kPathKeyword);
-    const std::string path(keyword == std::string_view::npos ? name : entry.value.text().substr(keyword + kPathKeyword.size()));
-    // A step's path passes through an array without an index.
-    std::string outer = path;
-    for (std::size_t dot = outer.find('.'); dot != std::string::npos; dot = outer.find('.', dot + 1)) {
-      if (outer.find_first_not_of("0123456789", dot + 1) == outer.find('.', dot + 1)) outer.resize(dot);
+  std::string row_prefix = "after.";
+  for (std::size_t i = 0; i < steps.size(); ++i) {
+    if (const transform::Value* const type = steps[i].find("type"); type != nullptr && type->text() == "unwrap_envelope")
+      row_prefix.clear();
+    const auto step = transform::HidingStep::read(steps, i);
+    if (!step) continue;
+    std::vector<HiddenPlaces> hidden;
+    for (const transform::HidingStep::Field& field : step->fields) hidden.push_back(hidden_places(*step, field.route, row_prefix));
+    for (const transform::Field& entry : columns.fields()) {
+      const std::string_view name = entry.name.substr(entry.name.rfind('.') + 1);
+      const std::size_t keyword = entry.value.text().find(kPathKeyword);
+      const std::string_view path = keyword == std::string_view::npos ? name : entry.value.text().substr(keyword + kPathKeyword.size());
+      const ValueCopy column{&HiddenPlaces::in_row, without_indexes(name)};
+      const ValueCopy field{&HiddenPlaces::in_document, without_indexes(path)};
+      if (const auto part = unhidden_part(hidden, field, column)) return UnhiddenCopy{i, row_prefix + *part};
+      if (const auto part = unhidden_part(hidden, column, field)) return UnhiddenCopy{i, row_prefix + "doc." + *part};
     }
-    const auto in_column = first_hiding(&HiddenPlaces::column, name);
-    const auto in_document = first_hiding(&HiddenPlaces::in_document, outer);
-    if ((in_column == hidden.end()) == (in_document == hidden.end())) continue;
-    const HiddenPlaces& other = *std::min(in_column, in_document);
-    return UnhiddenCopy{.step = other.step, .field = std::string(other.row) + (in_column == hidden.end() ? name : "doc." + outer)};
   }
   return std::nullopt;
 }

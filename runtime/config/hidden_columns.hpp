@@ -11,11 +11,11 @@
 namespace sluice::config {
 
 struct UnhiddenCopy {
-  std::size_t step = 0;  // the first step that hides the other copy
-  std::string field;     // the path that a step must name too
+  std::size_t step = 0;  // the step that hides the other copy
+  std::string field;     // the path that the step must name too
 };
 
-// Finds a value that the steps hide in its column but not in the document, or the reverse. `columns` is the setting of mongodb_source.
+// Finds a value that a step hides in its column but not in the document, or the reverse. `columns` is the setting of mongodb_source.
 [[nodiscard]] std::optional<UnhiddenCopy> find_unhidden_copy(std::span<const transform::Value> steps, const transform::Value& columns);
 
 }  // namespace sluice::config

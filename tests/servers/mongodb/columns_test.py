@@ -177,7 +177,12 @@ class Sql(Case):
         for field, missing in (("after.doc.user.email", "after.mail"), ("user", "after.mail"), ("after.mail", "after.doc.user.email"), ("n", "after.n")):
             self.declare([target], columns, transforms=[{"type": "mask", "fields": [field]}])
             self.assertIn(f'add "{missing}"', self.daemon.cli("check", code=5))
-        self.declare([target], columns, transforms=[{"type": "delete_fields", "fields": ["after.doc"]}])
+        cards = {"type": "mask", "fields": ["after"], "pattern": "[0-9]{16}"}
+        self.declare([target], columns, transforms=[{"type": "mask", "fields": ["after.doc.user.email"]}, cards])
+        self.assertIn('add "after.mail"', self.daemon.cli("check", code=5))
+        self.declare([target], {"t.owner": "json from user"}, transforms=[{"type": "mask", "fields": ["user.email", "user.phone", "after.owner.email"]}])
+        self.assertIn('add "after.owner.phone"', self.daemon.cli("check", code=5))
+        self.declare([target], columns, transforms=[cards, {"type": "delete_fields", "fields": ["after.doc"]}])
         self.daemon.cli("check")
         self.declare([target], columns, transforms=[{"type": "mask", "fields": ["after.doc.user.email", "after.mail"]}])
         self.drain()
@@ -219,7 +224,7 @@ class Copies(Case, CommandCase):
         self.env["LD_LIBRARY_PATH"] = str(PARQUET_LIBRARIES)
         self.copy(self.url, "orders.parquet", "--table", "orders", "--source-option", "columns=" + json.dumps(of("orders", TYPES)))
         query = "SELECT sum(total)::text, typeof(any_value(total)), max(year(born)), count(placed), count(*) FROM "
-        found = with_arrow("import duckdb, sys; print(*duckdb.sql(sys.argv[1]).fetchone())", query + f"'{self.root}/orders.parquet'")
+        found = with_arrow("import duckdb, sys; print(*duckdb.sql(sys.argv[1]).fetchall()[0])", query + f"'{self.root}/orders.parquet'")
         self.assertEqual(found.split(), ["19.90", "DECIMAL(10,2)", "1969", "1", "2"])
 
     def test_a_one_time_job_reads_again_for_a_new_column(self):
