@@ -99,6 +99,7 @@ class Unique(Shop):
                 self.daemon.command("connector", "snapshot", "mongodb", "users")
             for _ in range(chance.randrange(50, 300)):
                 change()
+            wait_for(lambda: self.daemon.status("mongodb_sink")["tables"] and "pipeline.no_matching_topic" not in self.problems("mongodb"), "the first record")
             self.assertEqual(self.problems("mongodb"), [])
             self.daemon.kill()
             for _ in range(100):
@@ -162,6 +163,14 @@ class Unique(Shop):
         self.assertIn("1 document is missing", self.drain(code=1))
         self.users.delete_one({"_id": "ann"})
         self.assert_settled()
+        self.users.insert_one({"_id": "Ann"})
+        self.assertIn("For another collation, drop the collection", self.drain(code=1))
+        self.copy.drop()
+        self.daemon.start()
+        wait_for(lambda: self.daemon.status("mongodb_source")["tables"], "the source")
+        self.daemon.command("connector", "snapshot", "mongodb", "users")
+        self.await_equal([self.target])
+        wait_for(lambda: not self.problems("mongodb"), "the end of the report")
 
 
 if __name__ == "__main__":

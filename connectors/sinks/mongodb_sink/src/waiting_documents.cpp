@@ -225,7 +225,8 @@ void WaitingDocuments::show(const std::string& collection, const Queue& queue) {
                                                  collection, queue.reason),
                              .hint =
                                  "The sink retries until a change frees the value. If the source lacks that index or the other document, "
-                                 "remove it at the target."};
+                                 "remove it at the target. "
+                                 "For another collation, drop the collection and request a snapshot."};
   publish_conditions();
 }
 
