@@ -16,11 +16,12 @@ namespace {
 
 constexpr std::string_view kStringIdType = "string";
 
-// Only a decimal has several spellings for one key, such as 7 and 7.00.
-bool has_decimal(const BsonValue& value, int depth = 0) {
+// The decimals 7 and 7.00 have one key. So have regular expressions whose options differ only in their order.
+bool has_several_spellings(const BsonValue& value, int depth = 0) {
   constexpr int kDepthMax = 32;
-  bool found = value.raw().value_type == BSON_TYPE_DECIMAL128 || depth > kDepthMax;
-  value.for_each_member([&](const BsonValue& member) { found = found || has_decimal(member, depth + 1); });
+  const bson_type_t type = value.raw().value_type;
+  bool found = type == BSON_TYPE_DECIMAL128 || type == BSON_TYPE_REGEX || depth > kDepthMax;
+  value.for_each_member([&](const BsonValue& member) { found = found || has_several_spellings(member, depth + 1); });
   return found;
 }
 
@@ -55,7 +56,7 @@ void RowKey::assign(std::string_view key, BsonValue id) {
     return;
   }
   std::string parsed;
-  if (!id.exists() || has_decimal(id)) {
+  if (!id.exists() || has_several_spellings(id)) {
     parsed = mongodb::id_of_key(key).value();
     id = BsonValue(parsed)["_id"];
   }
