@@ -245,6 +245,15 @@ class Unchanged(Restored):
         self.assertEqual(self.daemon.log().count("reading the snapshot"), snapshots)
         self.assertEqual(self.problems("events"), [])
 
+    def test_a_search_of_the_oplog_that_takes_too_long_is_given_up(self):
+        self.deploy_events(snapshot=False)
+        self.db.client.admin.command("configureFailPoint", "failCommand", mode={"skip": 1}, data={"failCommands": ["aggregate"], "errorCode": 50})
+        self.daemon.start()
+        self.await_idle_position("events_source")
+        self.db.orders.insert_one({"_id": "later"})
+        wait_for(lambda: "later" in self.daemon.read("events.json"), "the event", tolerate=(FileNotFoundError,))
+        self.assertEqual((self.daemon.status("events_source")["last_error"], self.problems("events")), (None, []))
+
     def test_the_collection_of_the_last_event_can_be_deselected(self):
         (target,) = self.mirror("postgres")
         self.deploy_events()

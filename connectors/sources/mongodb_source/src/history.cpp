@@ -13,7 +13,6 @@ namespace {
 
 constexpr std::int64_t kClusterSecond = std::int64_t{1} << 32U;
 constexpr std::int32_t kScanEvents = 1000;
-constexpr std::uint64_t kMissesPerScan = 4;
 constexpr Duration kScanWait{1};
 constexpr Duration kCheckWait{20};
 constexpr std::uint64_t kSearchNsMax = 5'000'000'000;
@@ -39,20 +38,17 @@ Landmark Landmark::read(JsonValue value) {
 History::History(Session& session, const Context& context, std::string database, std::string collection)
     : session_(session), context_(context), database_(std::move(database)), collection_(std::move(collection)) {}
 
-// Unless `visible_time` is 0, an idle shard advances its oplog to it. The stream would otherwise wait for the shard's next periodic write.
-Cursor History::watch(std::int64_t from, std::int64_t visible_time) {
+Bson History::request(std::int64_t from, std::int32_t first_batch) const {
   const Bson options;
   append_cluster_time(options, "startAtOperationTime", from);
   std::vector<Bson> stages;
   stages.emplace_back(BCON_NEW("$project", "{", "wallTime", BCON_BOOL(true), "}"));
-  Bson request = change_stream_request(database_, collection_, options, std::move(stages));
-  if (visible_time != 0) read_majority_after(request, visible_time);
-  return {session_, database_.empty() ? "admin" : database_, std::move(request)};
+  return change_stream_request(database_, collection_, options, std::move(stages), first_batch);
 }
 
 // Resuming after the event's token would fail only once a later event arrives.
 bool History::has_event(const Landmark& landmark) {
-  Cursor stream = watch(landmark.time, 0);
+  Cursor stream = open(request(landmark.time, 0));
   if (session_.time() < landmark.time) throw_server_behind();
   const auto is_landmark = [&](const BsonValue& event) {
     const std::int64_t wall_ms = event["wallTime"].number();
@@ -79,15 +75,18 @@ std::optional<std::string> History::find_loss(const Landmark& landmark) {
                      us_to_rfc3339(std::int64_t{seconds_of(landmark.time)} * 1'000'000));
 }
 
-History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t patience_ns, std::uint64_t deadline_ns, Landmark& last) {
+History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& last) {
+  // A replica set takes a time limit only for the first batch. A router's later batches end with their wait.
+  Bson limited = request(from, kScanEvents);
+  const std::uint64_t left_ns = deadline_ns - std::min(deadline_ns, context_.monotonic_ns());
+  bson_append_int64(limited.get(), "maxTimeMS", -1, static_cast<std::int64_t>(left_ns / 1'000'000) + 1);
+  // This makes an idle shard advance its oplog. The stream would otherwise wait for the shard's next periodic write.
+  read_majority_after(limited, until);
   try {
-    Cursor stream = watch(from, until);
+    Cursor stream = open(std::move(limited));
     bool is_complete = false;
-    std::int64_t count = 0;
-    const auto has_time = [&] {
-      return context_.monotonic_ns() < (count < kScanEvents ? deadline_ns : std::min(patience_ns, deadline_ns));
-    };
-    while (!is_complete && !stream.has_ended() && has_time()) {
+    for (std::int64_t count = 0;
+         stream.is_unread() || (!is_complete && count < kScanEvents && !stream.has_ended() && context_.monotonic_ns() < deadline_ns);) {
       const std::vector<BsonValue> events = stream.next(kScanWait, kScanEvents);
       count += std::ssize(events);
       if (!events.empty()) last = {.scope = scope_, .time = time_of_event(events.back()), .wall_ms = events.back()["wallTime"].number()};
@@ -97,6 +96,8 @@ History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t
     return is_complete ? Scan::kComplete : Scan::kPartial;
   } catch (const HistoryLost&) {
     return Scan::kBeforeOplog;
+  } catch (const TimeLimitExceeded&) {
+    return Scan::kTimedOut;
   }
 }
 
@@ -109,21 +110,20 @@ Landmark History::search(Landmark last) {
   std::int64_t low = std::max(last.time, searched_until_);  // nothing more can be learned up to this time
   std::int64_t high = now + 1;                              // no event has this time or a later one
   bool bisects = false;
-  std::uint64_t miss_ns = 0;  // the duration of a scan without events, which reading on may save
   for (std::int64_t span = 0; high - low > 1 && context_.monotonic_ns() < deadline_ns;) {
-    // A stream that starts at `now` would have reached it before reading anything.
-    const std::int64_t from = std::min(now - 1, bisects ? std::midpoint(low, high) : std::max(now - 1 - span, low + 1));
+    // A scan without events reads the oplog to its end, so the second after a found event is read in order.
+    const std::int64_t middle = low == last.time && high - low <= kClusterSecond ? low + 1 : std::midpoint(low, high);
+    // A router's stream that starts at `now` would have reached it before reading anything.
+    const std::int64_t from = std::min(now - 1, bisects ? middle : std::max(now - 1 - span, low + 1));
     span = std::max(kClusterSecond, span + std::min(span, now - span));
-    const std::uint64_t scan_start_ns = context_.monotonic_ns();
-    const Scan result = scan(from, now, scan_start_ns + (kMissesPerScan * miss_ns), deadline_ns, last);
-    if (result == Scan::kComplete && last.time >= from) break;
-    if (result == Scan::kComplete) {
+    const Scan result = scan(from, now, deadline_ns, last);
+    if (result == Scan::kComplete && last.time < from) {
       high = from;
-      miss_ns = context_.monotonic_ns() - scan_start_ns;
+    } else if (result == Scan::kComplete || result == Scan::kTimedOut || from == now - 1) {
+      break;
     } else {
       low = std::max(from, last.time);
       bisects = true;
-      if (from == now - 1) break;
     }
   }
   searched_until_ = now;

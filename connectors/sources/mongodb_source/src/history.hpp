@@ -39,12 +39,13 @@ class History {
   [[nodiscard]] Landmark refresh(const Landmark& known);
 
  private:
-  enum class Scan : std::uint8_t { kComplete, kPartial, kBeforeOplog };
+  enum class Scan : std::uint8_t { kComplete, kPartial, kBeforeOplog, kTimedOut };
 
-  [[nodiscard]] Cursor watch(std::int64_t from, std::int64_t visible_time);
+  [[nodiscard]] Bson request(std::int64_t from, std::int32_t first_batch) const;
+  [[nodiscard]] Cursor open(Bson request) { return {session_, database_.empty() ? "admin" : database_, std::move(request)}; }
   [[nodiscard]] bool has_event(const Landmark& landmark);
-  // Reads the events between two times, and moves `last` to each. It stops early after a full batch, once `patience_ns` has passed.
-  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::uint64_t patience_ns, std::uint64_t deadline_ns, Landmark& last);
+  // Reads one batch of the events between two times, and moves `last` to its end.
+  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& last);
   [[nodiscard]] Landmark search(Landmark last);
 
   Session& session_;

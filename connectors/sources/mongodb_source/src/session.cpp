@@ -14,6 +14,7 @@ constexpr Duration kCancelledRequestWait{500};
 
 constexpr std::uint32_t kUnauthorized = 13;
 constexpr std::uint32_t kCursorNotFound = 43;
+constexpr std::uint32_t kMaxTimeExpired = 50;
 constexpr std::uint32_t kInvalidResumeToken = 260;
 constexpr std::uint32_t kChangeStreamFatalError = 280;
 constexpr std::uint32_t kChangeStreamHistoryLost = 286;
@@ -46,18 +47,19 @@ void read_majority_after(const Bson& request, std::int64_t time) {
   bson_append_document(request.get(), "readConcern", -1, concern.get());
 }
 
-Bson aggregate_request(const std::string& collection, const std::vector<Bson>& stages) {
+Bson aggregate_request(const std::string& collection, const std::vector<Bson>& stages, std::int32_t first_batch) {
   const Bson array;
   for (std::size_t i = 0; i < stages.size(); ++i) bson_append_document(array.get(), std::to_string(i).c_str(), -1, stages[i].get());
   Bson request(collection.empty() ? BCON_NEW("aggregate", BCON_INT32(1)) : BCON_NEW("aggregate", BCON_UTF8(collection.c_str())));
-  BCON_APPEND(request.get(), "pipeline", BCON_ARRAY(array.get()), "cursor", "{", "batchSize", BCON_INT32(0), "}");
+  BCON_APPEND(request.get(), "pipeline", BCON_ARRAY(array.get()), "cursor", "{", "batchSize", BCON_INT32(first_batch), "}");
   return request;
 }
 
-Bson change_stream_request(const std::string& database, const std::string& collection, const Bson& options, std::vector<Bson> stages) {
+Bson change_stream_request(const std::string& database, const std::string& collection, const Bson& options, std::vector<Bson> stages,
+                           std::int32_t first_batch) {
   if (database.empty()) bson_append_bool(options.get(), "allChangesForCluster", -1, true);
   stages.insert(stages.begin(), BsonValue(options).wrapped("$changeStream"));
-  return aggregate_request(collection, stages);
+  return aggregate_request(collection, stages, first_batch);
 }
 
 // A mirror keeps its list of tables through a new `position_name`, so it still reports the collections that were dropped meanwhile.
@@ -135,6 +137,8 @@ void Session::throw_error() const {
   switch (error_.domain == MONGOC_ERROR_SERVER ? error_.code : 0) {
     case kCursorNotFound:
       throw CursorExpired("mongodb.server", text);
+    case kMaxTimeExpired:
+      throw TimeLimitExceeded("mongodb.server", text);
     case kUnauthorized:
       throw Unauthorized("mongodb.server", text,
                          {.hint = "Log in as a user with the role read on the database, or readAnyDatabase to read all databases."});

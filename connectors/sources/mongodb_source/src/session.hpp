@@ -19,6 +19,12 @@ class Unauthorized : public ConnectorError {
   using ConnectorError::ConnectorError;
 };
 
+// A request has exceeded its maxTimeMS.
+class TimeLimitExceeded : public ConnectorError {
+ public:
+  using ConnectorError::ConnectorError;
+};
+
 // A change stream starts before the oplog's oldest entry.
 class HistoryLost : public FatalError {
  public:
@@ -33,17 +39,17 @@ class HistoryLost : public FatalError {
 void append_cluster_time(const Bson& document, const char* name, std::int64_t time);
 // Makes a request see every write up to this cluster time, and none that a failover could undo.
 void read_majority_after(const Bson& request, std::int64_t time);
-// An empty `collection` stands for the whole database. The first batch has no documents.
-[[nodiscard]] Bson aggregate_request(const std::string& collection, const std::vector<Bson>& stages);
+// An empty `collection` stands for the whole database.
+[[nodiscard]] Bson aggregate_request(const std::string& collection, const std::vector<Bson>& stages, std::int32_t first_batch = 0);
 // The same for a change stream. An empty `database` stands for all, and the request then goes to `admin`.
 [[nodiscard]] Bson change_stream_request(const std::string& database, const std::string& collection, const Bson& options,
-                                         std::vector<Bson> stages);
+                                         std::vector<Bson> stages, std::int32_t first_batch = 0);
 
 // The sentence that tells how to discard the stored position.
 [[nodiscard]] std::string restart_hint(const Settings& settings, const Context& context);
 
-// Sends commands in one session to one server, as cursors require. After any exception but Unauthorized and HistoryLost, it may only be
-// destroyed.
+// Sends commands in one session to one server, as cursors require. After any exception but Unauthorized, HistoryLost and
+// TimeLimitExceeded, it may only be destroyed.
 class Session {
  public:
   Session(const Settings& settings, const Context& context)
