@@ -57,7 +57,10 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
   if (table != nullptr && needs_read && table->unreadable) problem = table->unreadable;
   if (table != nullptr && table->blocked) problem = table->blocked;
   if (table != nullptr && table->warning) add(table->warning, Severity::kWarning);
-  if (problem) {
+  if (table != nullptr && table->awaits_publication) {
+    add(problem, Severity::kInfo);
+    status.state = "waiting";
+  } else if (problem) {
     add(problem, Severity::kError);
     cdc::show_held(status, problem);
   } else if (const std::string blocker = view.snapshots == nullptr ? "" : view.snapshots->blocker(oid); !blocker.empty() && needs_read) {

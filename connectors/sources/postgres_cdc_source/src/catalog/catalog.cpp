@@ -267,7 +267,8 @@ std::map<Oid, std::string> Catalog::alter_publication(std::string_view verb, std
       sql_.query(fmt::format("SET LOCAL lock_timeout = '200ms'; ALTER PUBLICATION {} {} TABLE {}", quote(config_.publication), verb, list));
       return true;
     } catch (const SqlError& error) {
-      if (part.size() == 1) failures[part.front().oid] = error.what();
+      // A migration may have renamed or dropped the table since it was listed.
+      if (part.size() == 1) failures[part.front().oid] = error.sqlstate() == "42P01" ? "" : error.what();
       return false;
     }
   };
@@ -319,9 +320,11 @@ Observation Catalog::publish(const CdcState& state) {
   for (auto& [oid, table] : seen.tables) {
     if (table->published || table->blocked) continue;
     auto failed = std::make_shared<TableDefinition>(*table);
+    const std::string& failure = failures[oid];
+    failed->awaits_publication = may_alter && failure.empty();
     failed->blocked = {"postgres.table",
                        fmt::format("table {} is not in publication {} yet{}{}", table->name.sql(), config_.publication,
-                                   failures.contains(oid) ? ": " : "", failures[oid]),
+                                   failure.empty() ? "" : ": ", failure),
                        may_alter ? fmt::format("The connector retries. If it may not change the publication, run ALTER PUBLICATION {} ADD "
                                                "TABLE ONLY {} on the primary, as an administrator.",
                                                quote(config_.publication), table->name.sql())

@@ -94,7 +94,8 @@ struct TableDefinition {
   Problem blocked;     // its changes are missing or cannot identify their rows
   Problem unreadable;  // a snapshot cannot read it
   Problem warning;
-  bool needs_owner = false;  // `blocked` only because the user may not publish it
+  bool needs_owner = false;         // `blocked` only because the user may not publish it
+  bool awaits_publication = false;  // `blocked` only because a migration has overtaken the attempt to publish it
 
   // At every level.
   [[nodiscard]] std::vector<Oid> partition_oids() const;
