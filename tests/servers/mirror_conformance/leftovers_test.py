@@ -171,12 +171,13 @@ class Leftovers(unittest.TestCase):
         self.job.start()
         check("", {})
         full = {"coupon": "spring", "total": 10, "tag": "x", "size": "large", "name": "Xavier", "ten": "yes"}
-        check("".join(f"""INSERT INTO orders VALUES ({key}, 10, '{large}', '{{"tag": "x"}}');""" for key in (2, 3, 4, 5)), dict.fromkeys((2, 3, 4, 5), full))
+        check("".join(f"""INSERT INTO orders VALUES ({key}, 10, '{large}', '{{"tag": "x"}}');""" for key in range(2, 7)), dict.fromkeys(range(2, 7), full))
         self.job.kill()
         self.job.start()
         check("""UPDATE orders SET doc = '{"total": 3}' WHERE id = 2; UPDATE orders SET n = 1, meta = '{}' WHERE id = 3;
-                 UPDATE orders SET n = 1, doc = NULL, meta = NULL WHERE id = 4;""",
-              {2: {name: value for name, value in full.items() if name != "coupon"} | {"total": 3}, 3: {"coupon": "spring", "total": 10}, 4: {}})
+                 UPDATE orders SET n = 1, doc = NULL, meta = NULL WHERE id = 4;
+                 BEGIN; DELETE FROM orders WHERE id = 6; INSERT INTO orders VALUES (6, 0, '{}', '{}'); COMMIT;""",
+              {2: {name: value for name, value in full.items() if name != "coupon"} | {"total": 3}, 3: {"coupon": "spring", "total": 10}, 4: {}, 6: {}})
         # The rename makes the source read the table again.
         self.sql(f"CREATE TABLE rebuilt (id int PRIMARY KEY, n int, doc {kind}, meta {kind});"
                  "INSERT INTO rebuilt SELECT id, n, CASE WHEN id = 5 THEN NULL ELSE doc END, meta FROM orders;")

@@ -111,11 +111,11 @@ struct TrackedTable {
   bool began_with_rows = false;   // it began without a snapshot, in a target that had such rows
 
   std::set<std::string, std::less<>> derived = {};  // the fields that its rows have had beside `columns`, such as those of a transform
-  // The most rows that the sink's writes can have left in the target, or in its staging table during a reload. It is -1 once the sink has
-  // stopped counting.
+  // The most rows that the sink's writes can have left in the target. It is -1 if the sink has not counted them all.
   std::int64_t rows_max = -1;
-  std::int64_t counted_commits = 0;  // since the last snapshot
-  std::string left_over = {};        // with `retired`: why the target stays, although the source has renamed the table over another
+  std::int64_t staged_rows_max = -1;  // the same for the staging table
+  std::int64_t counted_commits = 0;   // since the last snapshot
+  std::string left_over = {};         // with `retired`: why the target stays, although the source has renamed the table over another
 
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);

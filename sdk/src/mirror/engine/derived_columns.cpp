@@ -70,7 +70,7 @@ void DerivedColumns::add_columns(TrackedTable& table) {
   if (!added.empty()) target_.add_derived(table, added);
 }
 
-void DerivedColumns::complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change) {
+void DerivedColumns::complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change, bool is_new_row) {
   if (described.empty() || change.values.empty()) return;
   fields_.clear();
   auto next = described.begin();  // the fields usually have the order of the description
@@ -86,7 +86,7 @@ void DerivedColumns::complete(TrackedTable& table, const std::vector<TrackedColu
   if (fields_.empty() && table.derived.empty()) return;
   const bool replaces_row = review(table, described) && change.operation != ChangeOperation::kUpdate;
   add_columns(table);
-  if (replaces_row || fields_.size() == table.derived.size()) return;
+  if (is_new_row || replaces_row || fields_.size() == table.derived.size()) return;
   std::set<std::string_view> present;
   for (const Field* const field : fields_) present.insert(field->name);
   for (const std::string& name : table.derived) {

@@ -16,8 +16,9 @@ class DerivedColumns {
   explicit DerivedColumns(Target& target) : target_(target) {}
 
   // Gives the target a column for each new field of the row, and the row a null for each derived column that it lacks. A column whose
-  // input is an unchanged TOAST value keeps its value. `described` has the columns of the event's source.
-  void complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change);
+  // input is an unchanged TOAST value keeps its value, and a new row gets the columns' defaults. `described` has the columns of the event's
+  // source.
+  void complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change, bool is_new_row);
   // Call when the target table may have been created or altered.
   void forget(const TrackedTable& table) { replaces_rows_.erase(&table); }
 

@@ -469,8 +469,7 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   if (!same) {
     if (!table.id.empty() && table.version != 0 && table.topic == event.topic && mirror_.replaces(info)) remember_last_name(table);
     match_columns_by_name(table.columns, event.source.columns);
-    table.rows_max = mirror_.replaces(info) ? 0 : -1;
-    table.counted_commits = 0;
+    if (table.id.empty() && mirror_.replaces(info)) table.rows_max = 0;
   }
   table.left_over.clear();
   table.target = target;

@@ -18,7 +18,7 @@ using cdc::Phase;
 namespace {
 
 // A count makes each commit store the table's state, so it lasts only about as long as a migration takes to fill a new table.
-constexpr std::int64_t kCountedCommitsMax = 200;
+constexpr std::int64_t kCountedCommitsMax = 1000;
 
 // A target column that outlives its source column keeps its values, which are wrong for a new column of the same name.
 void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before, const std::vector<TrackedColumn>& after, bool refills) {
@@ -104,6 +104,7 @@ void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
     }
     if (movable || (!old.refused && !is_removed && has_moved(old, table))) {
       table.derived = old.derived;
+      table.rows_max = old.rows_max;
       table.revision = old.revision;
       table.columns = old.columns;
       table.computed = old.computed;
@@ -141,8 +142,9 @@ bool TableMirror::remove_replaced(TrackedTable& table, const TargetName& success
   } else if (!options_.rename_tables) {
     table.left_over = "the sink's settings leave migrations to you";
   } else if (table.began_with_rows || merges(table) ||
-             (rows_max >= 0 && target_.has_more_rows(table.target, static_cast<std::uint64_t>(rows_max)))) {
-    table.left_over = "it has rows that the mirror did not write";
+             target_.has_more_rows(table.target, static_cast<std::uint64_t>(std::max<std::int64_t>(rows_max, 0)))) {
+    table.left_over =
+        rows_max < 0 ? "the sink cannot tell whether it wrote all its rows" : "it may have rows that the mirror did not write";
   } else {
     table.left_over = target_.remove(table.target, successor);
   }
@@ -191,11 +193,12 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   require_key(table, /*discards_rows=*/true);
   follow(table, source, Refill::kReplace);
   table.may_defer_key = (table.may_defer_key || starts_over) && table.loading;
-  table.rows_max = table.counted_commits = 0;
   table.incomplete.clear();
   table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
   // Changes are applied only to rows that were right before.
   table.frozen = table.reloading && (previous.frozen || previous.retired || previous.id != table.id || !previous.held.empty());
+  table.counted_commits = 0;
+  (table.reloading ? table.staged_rows_max : table.rows_max) = 0;
   if (table.reloading) {
     table.loading = false;
     target_.begin_staging(table);
@@ -212,6 +215,7 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
   follow(table, source, Refill::kNone);
   target_.finish_staging(table);
   table.identity = target_.inspect(table.target).identity;  // the staging table may have taken its place
+  table.rows_max = std::exchange(table.staged_rows_max, -1);
   table.reloading = false;
   table.frozen = false;
   if (!table.needs_another_reload()) table.incomplete.clear();
@@ -242,9 +246,8 @@ void TableMirror::release(TrackedTable& table) {
 }
 
 void TableMirror::stop_staging(TrackedTable& table) {
-  if (!std::exchange(table.reloading, false)) return;
-  target_.drop_staging(table.target);
-  table.rows_max = -1;
+  if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
+  table.staged_rows_max = -1;
 }
 
 void TableMirror::note_phase(TrackedTable& table, const cdc::TableInfo& info) {
@@ -310,7 +313,10 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (change->operation == ChangeOperation::kTruncate && !options_.apply_truncates)
     return target_.note_ignored_truncate(table, change->offset);
   change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
-  if (live || staged) derived_.complete(table, source.columns, *change);
+  // A snapshot outside `loading` may meet existing rows.
+  const bool is_new_row =
+      change->expect_new && !change->changes_key && !table.reloading && (!change->is_snapshot_row || (table.loading && replaces(info)));
+  if (live || staged) derived_.complete(table, source.columns, *change, is_new_row);
   if (block.rows != nullptr && optimistic_ && (live || staged) && represents_block(*change, *block.rows))
     return write_block(table, *change, block, staged);
   if (live && staged) {
@@ -320,18 +326,19 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (live || staged) write(table, info, *change, staged);
 }
 
-void TableMirror::count_rows(TrackedTable& table, const RowChange& change, bool staging) {
-  if (table.rows_max < 0 || staging != table.reloading) return;
-  const std::int64_t before = table.rows_max;
+void TableMirror::count_rows(TrackedTable& table, const RowChange& change, bool staging, std::int64_t rows) {
+  std::int64_t& count = staging ? table.staged_rows_max : table.rows_max;
+  if (count < 0) return;
+  const std::int64_t before = count;
   if (change.operation == ChangeOperation::kTruncate) {
-    table.rows_max = 0;
+    count = 0;
   } else if (change.operation == ChangeOperation::kDelete) {
-    if (!change.row_may_be_missing && table.rows_max > 0) --table.rows_max;
+    if (!change.row_may_be_missing && count > 0) --count;
   } else if (change.row_may_be_missing || (change.expect_new && !change.changes_key)) {
-    ++table.rows_max;
+    count += rows;
   }
-  if (table.rows_max == before || table.loading || staging || change.is_snapshot_row || !counted_.insert(&table).second) return;
-  if (++table.counted_commits > kCountedCommitsMax) table.rows_max = -1;
+  if (count == before || table.loading || table.reloading || change.is_snapshot_row || !counted_.insert(&table).second) return;
+  if (++table.counted_commits > kCountedCommitsMax) count = -1;
 }
 
 void TableMirror::write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
@@ -358,10 +365,8 @@ void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBloc
   ChangePosition last = *first.position;
   last.index = static_cast<std::int64_t>(index_of_row(*block.rows, block.rows->count - 1));
   const Target::WriteOptions options{.staging = staging, .optimistic = true, .may_repeat = table.key_deferred && !staging};
-  count_rows(table, first, staging);
-  if (!target_.write_block(table.target, first, *block.rows, options)) return;
-  block.last_written = last;
-  if (table.rows_max >= 0) table.rows_max += block.rows->count - 1;
+  if (target_.write_block(table.target, first, *block.rows, options)) block.last_written = last;
+  count_rows(table, first, staging, block.last_written ? block.rows->count : 1);
 }
 
 bool TableMirror::merges(const TrackedTable& table) {
@@ -407,6 +412,7 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
   require_key(table);
   derived_.forget(table);
+  if (state.identity.empty() && replaces(source.info)) table.rows_max = table.counted_commits = 0;
 
   std::vector<TrackedColumn> before = table.columns;
   if (replaced) {

@@ -76,8 +76,8 @@ class TableMirror {
   void follow(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values = nullptr);
   void follow_columns(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
-  // Keeps TrackedTable::rows_max true to a change that is about to be written.
-  void count_rows(TrackedTable& table, const RowChange& change, bool staging);
+  // Keeps TrackedTable::rows_max true to a change, which stands for `rows` like it.
+  void count_rows(TrackedTable& table, const RowChange& change, bool staging, std::int64_t rows = 1);
   void write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
   void write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging);
   // Call before anything but a snapshot row changes the table.

@@ -146,6 +146,7 @@ std::string TrackedTable::encode() const {
   if (recurrences != 0 && !incomplete.empty()) out += fmt::format(R"(,"recurrences":{})", recurrences);
   if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
   if (rows_max >= 0) out += fmt::format(R"(,"rows_max":{},"counted_commits":{})", rows_max, counted_commits);
+  if (staged_rows_max >= 0) out += fmt::format(R"(,"staged_rows_max":{})", staged_rows_max);
   return out + '}';
 }
 
@@ -162,6 +163,7 @@ TrackedTable TrackedTable::decode(std::string_view text) {
   for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());
   for (const JsonValue name : root["derived"]) table.derived.emplace(name.text());
   table.rows_max = root["rows_max"].as_int64().value_or(-1);
+  table.staged_rows_max = root["staged_rows_max"].as_int64().value_or(-1);
   table.counted_commits = root["counted_commits"].as_int64().value_or(0);
   for (const JsonValue column : root["computed"]) {
     table.computed[std::string(column["name"].text())] = {.scope = std::string(column["scope"].text()),

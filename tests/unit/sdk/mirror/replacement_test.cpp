@@ -76,6 +76,16 @@ TEST_P(ReplacementTest, ACopyWithAForeignRowStays) {
   expect_left_over("rows that the mirror did not write");
 }
 
+TEST_P(ReplacementTest, TheOldNameGoesDuringItsReload) {
+  ModelSource::SourceTable& table = build("new");
+  source.request_snapshot("public.new");
+  source.advance_snapshot(table);
+  sink.drain();
+  table.phase = cdc::Phase::kStreaming;
+  rename_over_t1(table);
+  expect_no_debris();
+}
+
 TEST_P(ReplacementTest, ACopyThatAViewReadsStays) {
   ModelSource::SourceTable& table = build("new");
   sink.drain();
@@ -129,6 +139,21 @@ TEST_P(ReplacementTest, ACrashAtAnyPointLeavesNothing) {
 INSTANTIATE_TEST_SUITE_P(Targets, ReplacementTest,
                          ::testing::Combine(::testing::Values(Atomicity::kNone, Atomicity::kTransaction, Atomicity::kPerTable),
                                             ::testing::Bool()));
+
+class SlowReplacementTest : public ReplacementTest {};
+
+TEST_P(SlowReplacementTest, ACopyStaysIfTheSinkHasStoppedCountingItsRows) {
+  ModelSource::SourceTable& table = build("new");
+  for (int commit = 0; commit <= 1000; ++commit) {
+    source.insert(table, "\"slow\"");
+    sink.deliver("all", SIZE_MAX);
+  }
+  sink.drain();
+  rename_over_t1(table);
+  expect_left_over("cannot tell");
+}
+
+INSTANTIATE_TEST_SUITE_P(Targets, SlowReplacementTest, ::testing::Values(std::tuple(Atomicity::kNone, true)));
 
 }  // namespace
 }  // namespace sluice::mirror::simulation
