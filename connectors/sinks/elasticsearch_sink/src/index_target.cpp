@@ -40,8 +40,13 @@ std::string in_place_key(const std::string& staging) {
   return "in place:" + staging;
 }
 
+// A document from MongoDB keeps its `_id`, unless that needs its type or could be taken for a key of several fields.
+bool is_mongodb_id(std::span<const Field> key) {
+  return key.size() == 2 && key[1].name == "_id_type" && key[1].value.text().empty() && !key[0].value.text().starts_with('{');
+}
+
 std::string document_id(std::span<const Field> key) {
-  std::string id(key.size() == 1 ? key[0].value.text() : "");
+  std::string id(key.size() == 1 || is_mongodb_id(key) ? key[0].value.text() : "");
   if (id.empty()) mirror::append_json_object(key, id);
   return id;
 }
@@ -207,14 +212,27 @@ void IndexTarget::drop(const mirror::Table& staging) {
   set_in_place_index(staging.name, std::nullopt);
 }
 
+void IndexTarget::remove_own_alias(const std::string& index) {
+  const auto alias = state_.read(alias_key(index));
+  if (!alias) return;
+  indexes_.remove_alias(index, *alias);
+  state_.write(own_alias_key(*alias), std::nullopt);
+  state_.write(alias_key(index), std::nullopt);
+}
+
+std::string IndexTarget::remove(const mirror::Table& table) {
+  typed_.forget();
+  const std::string alias = indexes_.other_alias(table.name, state_.read(alias_key(table.name)).value_or(""));
+  if (!alias.empty()) return fmt::format("the alias {} points to it", alias);
+  remove_own_alias(table.name);
+  indexes_.drop(table.name);
+  return "";
+}
+
 void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
   typed_.forget();
   // The aliases move with the index.
-  if (const auto alias = state_.read(alias_key(from.name))) {
-    indexes_.remove_alias(from.name, *alias);
-    state_.write(own_alias_key(*alias), std::nullopt);
-    state_.write(alias_key(from.name), std::nullopt);
-  }
+  remove_own_alias(from.name);
   add_alias(from.name, to);
   indexes_.rename(from.name, to);
   save_types(to, from.columns);

@@ -18,6 +18,11 @@ void CaptureState::edit_tables(const std::function<void(Tables&)>& edit) {
   json.begin_object();
   for (const auto& [name, table] : edited.tables) {
     json.key(name).begin_object().key("id").string(table.id).key("version").number(table.version).key("since").number(table.since);
+    if (!table.columns.empty()) {
+      json.key("columns").begin_object();
+      for (const auto& [column, definition] : table.columns) json.key(column).string(definition);
+      json.end_object();
+    }
     json.key("phase").number(static_cast<int>(table.phase)).end_object();
   }
   json.end_object();
@@ -30,6 +35,7 @@ std::string CaptureState::encode() const {
   json.begin_object().key("generation").string(generation).key("layout").string(layout).key("position_name").string(position_name);
   json.key("database").string(database).key("resume_token").string(base64_encode(token)).key("commit").number(commit);
   json.key("reading").string(reading).key("cursor").string(cursor).key("rows").number(rows);
+  landmark.write(json.key("landmark"));
   json.key("collections").raw(shared_->encoded).end_object();
   return out;
 }
@@ -56,6 +62,7 @@ CaptureState CaptureState::decode(std::string_view text) {
   state.reading = root["reading"].text();
   state.cursor = root["cursor"].text();
   state.rows = static_cast<std::uint64_t>(root["rows"].as_int64().value_or(0));
+  state.landmark = Landmark::read(root["landmark"]);
   state.edit_tables([&](Tables& tables) {
     constexpr auto kIncomplete = static_cast<std::int64_t>(Table::Phase::kIncomplete);
     for (const JsonValue table : root["collections"]) {
@@ -64,6 +71,7 @@ CaptureState CaptureState::decode(std::string_view text) {
                                           .version = table["version"].as_int64().value_or(0),
                                           .since = table["since"].as_int64().value_or(0),
                                           .phase = static_cast<Table::Phase>(phase)};
+      for (const JsonValue column : table["columns"]) tables[std::string(table.key())].columns.emplace(column.key(), column.text());
     }
   });
   const bool reads_unknown_table = !state.reading.empty() && !state.tables().contains(state.reading);

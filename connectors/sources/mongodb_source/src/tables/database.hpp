@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "connectors/lib/cdc/status_board.hpp"
-#include "session.hpp"
+#include "history.hpp"
 
 namespace sluice::mongodb_source {
 
@@ -16,6 +16,7 @@ namespace sluice::mongodb_source {
 struct Catalog {
   std::map<std::string, std::string, std::less<>> ids;          // by name: the UUID, or the name if the user may not see that
   std::map<std::string, cdc::Problem, std::less<>> unreadable;  // by name
+  std::map<std::string, std::string, std::less<>> definitions;  // by name: cdc::TableInfo::definition
   cdc::StatusBoard::Conditions conditions;                      // about the settings
 };
 
@@ -25,6 +26,7 @@ class Database {
   Database(const Settings& settings, const Context& context);
 
   [[nodiscard]] const std::string& name() const { return name_; }
+  [[nodiscard]] History& history() { return history_; }
   // Returns the cluster time of the server's latest write, and makes later reads see it.
   std::int64_t catch_up();
   // Makes later reads see every write up to this cluster time.
@@ -54,6 +56,7 @@ class Database {
   const Settings& settings_;
   const std::string name_;
   std::unique_ptr<Session, mongodb::Destroy<Session::retire>> session_;
+  History history_;
   std::int64_t time_ = 0;
   Bson page_;  // the reply of read()
   std::size_t chunk_documents_ = 0;
