@@ -156,6 +156,18 @@ class Unique(Shop):
             self.await_equal([self.target])
         self.assertEqual(self.problems("mongodb"), [])
 
+    def test_a_replaced_collection_with_another_collation_is_reported(self):
+        self.users.insert_one({"_id": "ann"})
+        self.mirror_users()
+        self.daemon.start()
+        self.await_equal([self.target])
+        self.db.create_collection("next", collation=CASELESS).insert_one({"_id": "Bob"})
+        self.db.next.rename("users", dropTarget=True)
+        wait_for(lambda: "another collation" in str(self.problems("mongodb")), "the warning")
+        self.copy.drop()
+        self.daemon.command("connector", "snapshot", "mongodb", "users")
+        wait_for(lambda: self.copy.find_one({"_id": "bob"}) and not self.problems("mongodb"), "the new collection")
+
     def test_a_collation_that_the_source_lacks_merges_no_documents(self):
         self.mirror_users()
         self.copy.database.create_collection("users", collation=CASELESS)

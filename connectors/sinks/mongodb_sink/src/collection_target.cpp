@@ -153,6 +153,17 @@ void CollectionTarget::create(const mirror::Table& table) {
   if (table.staging_for.empty()) static_cast<void>(choose_id_form(table, /*is_new=*/true));
   waiting_.discard(table.name);
   create_collection(database_, table.name, table.definition);
+  context_.resolve_condition("mongodb.collation", table.name);
+}
+
+void CollectionTarget::check_definition(const mirror::Table& table) {
+  if (!has_other_collation(database_, table.name, table.definition)) return context_.resolve_condition("mongodb.collation", table.name);
+  context_.raise_condition(
+      {.code = "mongodb.collation",
+       .subject = table.name,
+       .severity = Severity::kWarning,
+       .text = fmt::format("{} has another collation than at the source, so a query can find other documents", table.name),
+       .hint = "Drop the collection, and request a snapshot."});
 }
 
 void CollectionTarget::check_rename(const mirror::Table& table, const ColumnChange& change) const {

@@ -21,6 +21,7 @@ class CollectionTarget final : public mirror::TableTarget {
   [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
   [[nodiscard]] std::optional<mirror::TableFacts> inspect(const std::string& table) override;
   void create(const mirror::Table& table) override;
+  void check_definition(const mirror::Table& table) override;
   void alter(const mirror::Table& table, const mirror::ColumnChange& change) override;
   void rename(const mirror::Table& from, const std::string& to) override;
   void publish(const mirror::Table& staging, bool redefines) override;

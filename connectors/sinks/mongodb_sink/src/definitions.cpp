@@ -14,6 +14,7 @@
 
 #include "bson_record.hpp"
 #include "collection_target.hpp"
+#include "collections.hpp"
 #include "connectors/lib/mongodb/definitions.hpp"
 
 namespace sluice::mongodb_sink {
@@ -295,6 +296,12 @@ void create_collection(Database& database, const std::string& name, std::string_
   request = single("create", name);
   add_fields(request, wanted, std::array{"collation"});
   database.run(std::move(request), {kNamespaceExists});
+}
+
+bool has_other_collation(Database& database, const std::string& name, std::string_view definition) {
+  const auto stored = database.run(list_request(name, /*with_options=*/true), {kUnauthorized}).child("cursor.firstBatch.0.options");
+  return stored &&
+         std::ranges::count(differing_options(parse_document(definition, "definition of the collection"), *stored), "collation") > 0;
 }
 
 std::string apply_definitions(const Settings& settings, const Context& context, const ActionRequest& request) {

@@ -6,6 +6,8 @@
 #include "connectors/lib/mongodb/codes.hpp"
 
 constexpr sluice::Code kMongodbSinkCodes[] = {
+    {"mongodb.collation", sluice::CodeKind::kConflict,
+     "A mirrored collection has another collation than its source. Drop it and request a snapshot, or run `sluice connector acknowledge`."},
     {"mongodb.duplicate_key", sluice::CodeKind::kRetry,
      "A unique index of the target rejects mirrored documents. They wait in the target and are retried."},
     {"mongodb.no_key", sluice::CodeKind::kInvalidInput, "Rows in `upsert` mode have no key, so each becomes a new document."},

@@ -35,7 +35,7 @@ struct Table {
   bool native_types = false;              // the table was new or empty when a sink with MirrorOptions::native_types first saw it
   // With `redefines`: the columns that the replaced table got from its source. Empty if they are unknown.
   std::vector<std::string> former_columns = {};
-  std::string definition = {};  // of cdc::TableInfo; only in `create`, and not for a staging table
+  std::string definition = {};  // of cdc::TableInfo; only in `create` and `check_definition`, and not for a staging table
 
   [[nodiscard]] const std::string& live_name() const { return staging_for.empty() ? name : staging_for; }
 };
@@ -148,6 +148,8 @@ class TableTarget {
 
   [[nodiscard]] virtual std::optional<TableFacts> inspect(const std::string& table) = 0;
   virtual void create(const Table& table) = 0;
+  // A snapshot follows into an existing table, which may have been created with another `definition`.
+  virtual void check_definition(const Table& /*table*/) {}
   // `table` is the definition before the change. If only a new table can have the change, throw an error with the code kValuesLost.
   virtual void alter(const Table& table, const ColumnChange& change) = 0;
   // `to` does not exist, unless the call is repeated.

@@ -113,6 +113,7 @@ void Definitions::follow(const Wanted& wanted) {
   const std::string& name = wanted.copy.target;
   auto facts = inspect(name);
   if (!facts) return create(wanted);
+  if (wanted.refills && !wanted.definition.empty()) work_.target.check_definition({.name = name, .definition = wanted.definition});
   const Layout& layout = work_.layouts.get(name);
   if (work_.options.native_types && !layout.is_known && !layout.native_types && !wanted.was_loaded &&
       work_.is_empty(work_.layouts.live(name))) {
