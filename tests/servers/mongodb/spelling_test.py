@@ -97,13 +97,15 @@ class Sql(Spellings):
 
     def test_a_one_time_read_resumes_after_a_string_of_digits(self):
         self.db.t.insert_many([{"_id": n} for n in range(100)] + [{"_id": str(n), "pad": "x" * 2000} for n in range(20_000)])
+        self.fill("other", 1)
         (target,) = self.declared({}, "postgres", snapshot_only=True, **SLOW)
         self.daemon.start()
         wait_for(lambda: self.daemon.status("postgres_source")["source"]["appended"] > 400, "the strings", tolerate=(TypeError,))
-        self.daemon.stop()
-        self.declare([target], {}, snapshot_only=True)
-        self.assertIn("resuming after", self.drain())
-        self.assertEqual(target.client.sql("SELECT count(*), count(DISTINCT _id) AS texts FROM t"), [{"count": 20_100, "texts": 20_000}])
+        self.daemon.command("connector", "snapshot", "postgres", "other")  # makes the source reconnect
+        self.daemon.wait_for_log("the snapshot of t is complete: 20100 rows")
+        self.assertIn("resuming after", self.daemon.log())
+        query = "SELECT count(*), count(DISTINCT _id) AS texts FROM t"
+        wait_for(lambda: target.client.sql(query) == [{"count": 20_100, "texts": 20_000}], "every row", tolerate=(Exception,))
 
     def test_an_existing_mirror_keeps_its_spelling(self):
         documents = [{"_id": key, "ref": UUID} for key in (UUID, "7", 7)]
