@@ -15,6 +15,10 @@ inline constexpr std::string_view kUnavailableText = "__debezium_unavailable_val
 inline constexpr std::string_view kUnchangedScopeHeader = "sluice.unchanged";
 inline constexpr std::string_view kPartsUnchanged = "parts";  // their names start with that of a listed column
 inline constexpr std::string_view kAnyFieldUnchanged = "any";
+// The columns of the steps that a condition on something other than the row has skipped, as JSON strings with commas between them. "*"
+// stands for all. Their input has not disappeared, so a mirror keeps their values.
+inline constexpr std::string_view kSkippedColumnsHeader = "sluice.skipped_columns";
+inline constexpr std::string_view kEveryColumnSkipped = R"("*")";
 
 // The forms of Debezium's text columns, of bytea as base64 and as hex, and of hstore as JSON text.
 [[nodiscard]] inline bool is_unavailable_text(std::string_view text) {

@@ -23,6 +23,7 @@ PATIENCE = 120
 TRANSFORMS = """transforms = [
   { type = "add_fields", copy = { "after.coupon" = "after.doc.coupon", "after.total" = "after.doc.total", "after.tag" = "after.meta.tag" } },
   { type = "add_fields", fields = { "after.size" = "large" }, when = { field = "after.n", at_least = 10 } },
+  { type = "add_fields", fields = { "after.origin" = "insert" }, when = { field = "op", equals = "c" } },
   { type = "lookup", file = "names.csv", field = "after.meta.tag", key_column = "tag", value_column = "name", target = "after.name" },
   { type = "jq", program = 'if .after.n == 10 then .after.ten = "yes" else . end' },
 ]
@@ -178,6 +179,9 @@ class Leftovers(unittest.TestCase):
                  UPDATE orders SET n = 1, doc = NULL, meta = NULL WHERE id = 4;
                  BEGIN; DELETE FROM orders WHERE id = 6; INSERT INTO orders VALUES (6, 0, '{}', '{}'); COMMIT;""",
               {2: {name: value for name, value in full.items() if name != "coupon"} | {"total": 3}, 3: {"coupon": "spring", "total": 10}, 4: {}, 6: {}})
+        # The other destinations replace the whole row.
+        if ADAPTER in ("mysql", "postgres", "sqlite"):
+            self.assertEqual({row["id"] for row in self.destination.rows("orders") if row["origin"] == "insert"}, set(range(2, 7)))
         # The rename makes the source read the table again.
         self.sql(f"CREATE TABLE rebuilt (id int PRIMARY KEY, n int, doc {kind}, meta {kind});"
                  "INSERT INTO rebuilt SELECT id, n, CASE WHEN id = 5 THEN NULL ELSE doc END, meta FROM orders;")

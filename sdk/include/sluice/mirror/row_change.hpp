@@ -56,6 +56,7 @@ struct RowChange {
   std::uint64_t offset = 0;               // of the event's last record
   JsonValue unchanged = {};               // the array of the names that a partial change lacks
   std::string_view unchanged_scope = {};  // the header sluice.unchanged
+  std::string_view skipped_columns = {};  // the header sluice.skipped_columns
 };
 
 // For a key change whose old row may be missing, while the snapshot may have passed the new key already. If the change has the whole

@@ -44,6 +44,8 @@ JsonValue json_null() {
 
 bool is_unchanged_column(const RowChange& change, std::string_view name) {
   if (change.unchanged_scope == detail::kAnyFieldUnchanged) return true;
+  const auto is_skipped = [&](std::string_view quoted) { return change.skipped_columns.find(quoted) != std::string_view::npos; };
+  if (!change.skipped_columns.empty() && (is_skipped(detail::kEveryColumnSkipped) || is_skipped(cdc::json_quote(name)))) return true;
   for (const JsonValue column : change.unchanged) {
     if (change.unchanged_scope == detail::kPartsUnchanged ? name.starts_with(column.text()) : name == column.text()) return true;
   }

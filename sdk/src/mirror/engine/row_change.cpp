@@ -37,6 +37,7 @@ RowChange* ChangeDecoder::decode(const Record& record, AppliedChanges& applied) 
   change_.is_partial = event->is_partial;
   change_.unchanged = event->is_partial ? event->envelope["unchanged"] : JsonValue();
   change_.unchanged_scope = header_or_empty(record, detail::kUnchangedScopeHeader);
+  change_.skipped_columns = header_or_empty(record, detail::kSkippedColumnsHeader);
   change_.row_may_be_missing = false;
   change_.source_columns = event->source_columns.empty() ? header_or_empty(record, cdc::kConnectColumnsHeader) : event->source_columns;
   change_.is_debezium = event->source_columns.empty() && !change_.source_columns.empty();
