@@ -62,7 +62,7 @@ bool DerivedColumns::review(TrackedTable& table, const std::vector<TrackedColumn
   return replaces_rows_[&table] = target_.replaces_rows(table.target);
 }
 
-void DerivedColumns::add_columns(TrackedTable& table) {
+void DerivedColumns::note_new_fields(TrackedTable& table) {
   std::vector<TrackedColumn> added;
   for (const Field* const field : fields_) {
     if (table.derived.size() == kDerivedColumnsMax || table.derived.contains(field->name)) continue;
@@ -87,7 +87,7 @@ void DerivedColumns::complete(TrackedTable& table, const std::vector<TrackedColu
   }
   if (fields_.empty() && table.derived.empty()) return;
   const bool replaces_row = review(table, described) && change.operation != ChangeOperation::kUpdate;
-  add_columns(table);
+  note_new_fields(table);
   if (is_new_row || replaces_row || fields_.size() == table.derived.size()) return;
   std::set<std::string_view> present;
   for (const Field* const field : fields_) present.insert(field->name);

@@ -25,7 +25,7 @@ class DerivedColumns {
  private:
   // Returns Target::replaces_rows. The first call for a table forgets the derived columns that the target lacks or the source has.
   [[nodiscard]] bool review(TrackedTable& table, const std::vector<TrackedColumn>& described);
-  void add_columns(TrackedTable& table);
+  void note_new_fields(TrackedTable& table);
 
   Target& target_;
   std::map<const TrackedTable*, bool> replaces_rows_;

@@ -7,7 +7,6 @@
 
 #include <sluice/blocks/batch.hpp>
 #include <sluice/change/failover.hpp>
-#include <sluice/change/fingerprint.hpp>
 
 namespace sluice::mirror {
 namespace {
@@ -18,8 +17,6 @@ using Care = Remedies::Care;
 constexpr std::size_t kRetryBytes = 16U << 20U;
 
 constexpr std::int64_t kQueueBytesMax = std::int64_t{4} << 30U;
-
-constexpr std::uint64_t kLastNamesMax = 64;
 
 std::string foreign_rows_text(const TargetName& target) {
   return fmt::format("its target {} has rows that this sink has not written", target.label());
@@ -68,20 +65,6 @@ bool has_same_database(const TrackedTable& table, const cdc::TableInfo& info) {
 
 bool mirrors_same_table(const TrackedTable& owner, const cdc::TableInfo& info) {
   return (owner.id == info.id && owner.origin == info.origin) || (owner.source == info.label() && has_same_database(owner, info));
-}
-
-// A row that makes the sink skip the events that `table` has superseded.
-TrackedTable retired_like(const TrackedTable& table, const TargetName& target, std::string source) {
-  return {.target = target,
-          .job = table.job,
-          .connector = table.connector,
-          .origin = table.origin,
-          .id = table.id,
-          .source = std::move(source),
-          .topic = table.topic,
-          .generation = table.generation,
-          .version = table.version,
-          .retired = true};
 }
 
 // Makes a `gone` marker supersede the table's events in other topics, as a snapshot would.
@@ -276,13 +259,6 @@ std::optional<TargetName> MirrorTransaction::replaced_target(const Event& event)
   return is_replaced ? std::optional(std::move(target)) : std::nullopt;
 }
 
-// Keeps the last name of a source table that has no row of its own, so that retire_if_renamed skips the lagging topic of an earlier name.
-// A target has a fixed number of such rows, because an application may replace its table every hour.
-void MirrorTransaction::remember_last_name(const TrackedTable& table) {
-  const std::uint64_t slot = cdc::Fingerprint().add(table.id).value() % kLastNamesMax;
-  tables_.lock(fmt::format("{} replaced {}", table.target.label(), slot)) = retired_like(table, table.target, table.source);
-}
-
 // A marker has no payload, so it does not show where a transform sends the table's events.
 void MirrorTransaction::route_marker(const Event& event) {
   const cdc::TableInfo& info = event.source.info;
@@ -399,21 +375,6 @@ bool MirrorTransaction::stays_refused(const TargetName& target, const Event& eve
   if (!tables_.is_locked(key) && !tables_.list(event.source.info.id).contains(key)) return false;
   const TrackedTable& refusal = tables_.lock(key);
   return refusal.has_foreign_rows && !refusal.retired;
-}
-
-// The topics of a table's old and new name have no order. Retires the old name if the sink has begun with the new one.
-bool MirrorTransaction::retire_if_renamed(TrackedTable& table, const TargetName& target, const Event& event) {
-  const cdc::TableInfo& info = event.source.info;
-  for (const auto& [key, later] : tables_.current(info.id)) {
-    const bool is_same = later.id == info.id && later.origin == info.origin && later.connector == info.connector;
-    if (!is_same || later.refused || later.is_foreign_to(parts_.job) || later.topic == event.topic) continue;
-    if (later.source == info.label() || later.version <= info.version) continue;
-    if (info.version == 0 && later.generation != header_or_empty(event.record, cdc::kGenerationHeader)) continue;
-    table = retired_like(later, target, info.label());
-    mirror_.skip_name(table);
-    return true;
-  }
-  return false;
 }
 
 // Makes the event's table the owner of the target. Returns false if the event is to be skipped.
