@@ -44,6 +44,8 @@ JsonValue json_null() {
 
 bool is_unchanged_column(const RowChange& change, std::string_view name) {
   if (change.unchanged_scope == detail::kAnyFieldUnchanged) return true;
+  const auto is_skipped = [&](std::string_view quoted) { return change.skipped_columns.find(quoted) != std::string_view::npos; };
+  if (!change.skipped_columns.empty() && (is_skipped(detail::kEveryColumnSkipped) || is_skipped(cdc::json_quote(name)))) return true;
   for (const JsonValue column : change.unchanged) {
     if (change.unchanged_scope == detail::kPartsUnchanged ? name.starts_with(column.text()) : name == column.text()) return true;
   }
@@ -60,7 +62,7 @@ bool DerivedColumns::review(TrackedTable& table, const std::vector<TrackedColumn
   return replaces_rows_[&table] = target_.replaces_rows(table.target);
 }
 
-void DerivedColumns::add_columns(TrackedTable& table) {
+void DerivedColumns::note_new_fields(TrackedTable& table) {
   std::vector<TrackedColumn> added;
   for (const Field* const field : fields_) {
     if (table.derived.size() == kDerivedColumnsMax || table.derived.contains(field->name)) continue;
@@ -85,7 +87,7 @@ void DerivedColumns::complete(TrackedTable& table, const std::vector<TrackedColu
   }
   if (fields_.empty() && table.derived.empty()) return;
   const bool replaces_row = review(table, described) && change.operation != ChangeOperation::kUpdate;
-  add_columns(table);
+  note_new_fields(table);
   if (is_new_row || replaces_row || fields_.size() == table.derived.size()) return;
   std::set<std::string_view> present;
   for (const Field* const field : fields_) present.insert(field->name);
