@@ -2,6 +2,7 @@
 #include "runtime/transform/stage.hpp"
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
 #include <algorithm>
 
@@ -126,6 +127,8 @@ Stage Stage::read(Options& options, std::span<const Value> steps, std::size_t in
   if (stage.hides && watches.size() > condition_paths) stage.row_columns = row_columns_of(watches);
   if (!stage.hides && !std::ranges::all_of(std::span(watches).first(condition_paths), depends_on_row_or_table))
     stage.skipped_columns = written_columns_of(type, std::span(watches).subspan(condition_paths));
+  const std::string_view program = type == "jq" ? options.text("program") : "";
+  stage.may_test_operation = type == "python" || re2::RE2::PartialMatch(std::string(program), R"(\bop\b)");
   if (options.flag("warn_missing")) stage.watches = watches;
   return stage;
 }
@@ -170,6 +173,8 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
     return copies ? copies->apply(*step, when ? &*when : nullptr, *selected, event, arena, out) : step->apply(event, arena, out);
   };
   auto applied = selected ? apply() : fail(selected.error());
+  for (std::size_t i = size; applied && may_test_operation && i < out.size(); ++i)
+    note_skipped_columns(out[i], detail::kEveryColumnSkipped, arena);
   if (applied || on_error == FailureRule::kFail || applied.error().kind() == ErrorKind::kRetry || arena.over_limit()) return applied;
   out.resize(size);
   if (tolerated.empty() || tolerated.back().step != name) tolerated.push_back({name, applied.error(), on_error == FailureRule::kDrop});

@@ -187,6 +187,18 @@ class Leftovers(unittest.TestCase):
                  "INSERT INTO rebuilt SELECT id, n, CASE WHEN id = 5 THEN NULL ELSE doc END, meta FROM orders;")
         check(replace("orders", "rebuilt"), {5: {name: value for name, value in full.items() if name not in ("coupon", "total")}})
 
+    def test_a_program_can_set_a_column_for_an_insert_alone(self):
+        step = """{ type = "jq", program = 'if .op == "u" then . else .after.first_n = .after.n end' }"""
+        self.job.files["sink"].write_text(self.job.files["sink"].read_text() + f"transforms = [{step}]\n")
+        self.sql("CREATE TABLE orders (id int PRIMARY KEY, n int); INSERT INTO orders VALUES (1, 1);")
+        self.job.start()
+        self.eventually(lambda: "" if self.job.status().sink_states == {"orders": "streaming"} else "no snapshot")
+        self.sql("UPDATE orders SET n = 2;")
+        self.eventually(lambda: "" if [int(row["n"]) for row in self.destination.rows(self.copies()["orders"])] == [2] else "no update")
+        # The other destinations replace the whole row.
+        if ADAPTER in ("mysql", "postgres", "sqlite"):
+            self.assertEqual([Decimal(str(row["first_n"])) for row in self.destination.rows("orders")], [1])
+
 
 if __name__ == "__main__":
     unittest.main(argv=[sys.argv[0], *sys.argv[4:]])
