@@ -189,8 +189,8 @@ class Target {
   // Calls of inspect follow for these tables, so the target may read them together.
   virtual void expect_inspections(const std::vector<TargetName>& /*targets*/) {}
 
-  // These three run after follow, for a table with TrackedTable::derived.
-  // Returns those of the derived columns that the target lacks, for example because its owner has dropped them.
+  // These three run after follow, for a table with TrackedTable::derived. The first returns the derived columns that the target lacks.
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): an override filters the list
   [[nodiscard]] virtual std::vector<std::string> missing_derived(const TargetName& /*target*/, std::vector<std::string> /*names*/) {
     return {};
   }
