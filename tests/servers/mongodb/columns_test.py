@@ -220,7 +220,7 @@ class Copies(Case, CommandCase):
         self.assertEqual(values(target, "t", "_id", "_id_type"), [("7", "string"), ("8", "")])
 
     def test_parquet_gets_typed_columns(self):
-        self.db.orders.insert_many([ORDER, {}])
+        self.db.orders.insert_many([dict(ORDER), {}])
         self.env["LD_LIBRARY_PATH"] = str(PARQUET_LIBRARIES)
         self.copy(self.url, "orders.parquet", "--table", "orders", "--source-option", "columns=" + json.dumps(of("orders", TYPES)))
         query = "SELECT sum(total)::text, typeof(any_value(total)), max(year(born)), count(placed), count(*) FROM "

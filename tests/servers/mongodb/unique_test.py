@@ -162,7 +162,7 @@ class Unique(Shop):
         self.daemon.start()
         self.await_equal([self.target])
         self.db.create_collection("next", collation=CASELESS).insert_one({"_id": "Bob"})
-        self.db.next.rename("users", dropTarget=True)
+        self.db["next"].rename("users", dropTarget=True)
         wait_for(lambda: "another collation" in str(self.problems("mongodb")), "the warning")
         self.copy.drop()
         self.daemon.command("connector", "snapshot", "mongodb", "users")
