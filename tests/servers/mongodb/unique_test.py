@@ -163,7 +163,7 @@ class Unique(Shop):
         self.await_equal([self.target])
         self.db.create_collection("next", collation=CASELESS).insert_one({"_id": "Bob"})
         self.db["next"].rename("users", dropTarget=True)
-        wait_for(lambda: "another collation" in str(self.problems("mongodb")), "the warning")
+        wait_for(lambda: "mongodb.collation" in self.problems("mongodb"), "the warning")
         self.copy.drop()
         self.daemon.command("connector", "snapshot", "mongodb", "users")
         wait_for(lambda: self.copy.find_one({"_id": "bob"}) and not self.problems("mongodb"), "the new collection")
