@@ -22,6 +22,7 @@ class TypedTarget final : public TableTarget {
   [[nodiscard]] std::string staging_name(const std::string& table) override { return target_.staging_name(table); }
   [[nodiscard]] std::optional<TableFacts> inspect(const std::string& table) override { return uncached().inspect(table); }
   void create(const Table& table) override { uncached().create(table); }
+  void check_definition(const Table& table) override { uncached().check_definition(table); }
   void alter(const Table& table, const ColumnChange& change) override;
   void rename(const Table& from, const std::string& to) override { uncached().rename(from, to); }
   void publish(const Table& staging, bool redefines) override;
