@@ -28,6 +28,7 @@ class RenamingTarget final : public mirror::TableTarget {
   [[nodiscard]] std::string staging_name(const std::string& table) override { return target_.staging_name(table); }
   [[nodiscard]] std::optional<mirror::TableFacts> inspect(const std::string& table) override { return target_.inspect(table); }
   void create(const mirror::Table& table) override { target_.create(stored_table(table)); }
+  void check_definition(const mirror::Table& table) override { target_.check_definition(table); }
   void alter(const mirror::Table& table, const mirror::ColumnChange& change) override;
   void rename(const mirror::Table& from, const std::string& to) override { target_.rename(stored_table(from), to); }
   void publish(const mirror::Table& staging, bool redefines) override { target_.publish(stored_table(staging), redefines); }
