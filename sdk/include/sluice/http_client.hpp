@@ -52,6 +52,8 @@ struct HttpRequest {
   // False if the caller needs only the status: a response that breaks off after its headers is then kAnswered, with body_cut.
   bool needs_response_body = true;
   bool literal_path = false;  // send "." and ".." segments instead of resolving them
+  // HTTP/2 instead of HTTP/1.1, with prior knowledge if there is no TLS. The response's trailers count as headers.
+  bool http2 = false;
 };
 
 enum class HttpEnd : std::uint8_t {

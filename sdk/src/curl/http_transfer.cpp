@@ -86,7 +86,6 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
   curl_easy_setopt(easy_, CURLOPT_QUICK_EXIT, 1L);  // do not wait for a resolver thread that hangs
   curl_easy_setopt(easy_, CURLOPT_PROTOCOLS_STR, "http,https");
   curl_easy_setopt(easy_, CURLOPT_FOLLOWLOCATION, 0L);
-  curl_easy_setopt(easy_, CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set_tls();
   set_proxy();
   if (!options_.unix_socket.empty()) curl_easy_setopt(easy_, CURLOPT_UNIX_SOCKET_PATH, options_.unix_socket.c_str());
@@ -135,6 +134,15 @@ void HttpTransfer::set_proxy() {
   curl_easy_setopt(easy_, CURLOPT_PROXY_CAPATH, nullptr);
 }
 
+void HttpTransfer::set_http_version(const HttpRequest& request) {
+  const bool has_tls = request.url.starts_with("https:");
+  const long http2 = has_tls ? CURL_HTTP_VERSION_2TLS : CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+  curl_easy_setopt(easy_, CURLOPT_HTTP_VERSION, request.http2 ? http2 : static_cast<long>(CURL_HTTP_VERSION_1_1));
+  // libcurl 7.88 fails the second request on a connection that began with prior knowledge.
+  const bool cannot_reuse = request.http2 && !has_tls && curl_version_info(CURLVERSION_NOW)->version_num < 0x080000;
+  curl_easy_setopt(easy_, CURLOPT_FORBID_REUSE, cannot_reuse ? 1L : 0L);
+}
+
 HttpTransfer::~HttpTransfer() {
   if (easy_ != nullptr) curl_easy_cleanup(easy_);
 }
@@ -165,6 +173,7 @@ bool HttpTransfer::set_request(const HttpRequest& request) {
   if (timeout_ms <= 0) return refuse("the deadline had passed before the request was sent");
   curl_easy_setopt(easy_, CURLOPT_TIMEOUT_MS, static_cast<long>(timeout_ms));
   curl_easy_setopt(easy_, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(std::max<std::int64_t>(options_.connect_timeout.count(), 1)));
+  set_http_version(request);
 
   bool ok = headers_.add_line("Expect:");  // no waiting for 100 Continue
   for (const HttpHeader& header : request.headers) {

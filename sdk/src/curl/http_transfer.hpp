@@ -72,6 +72,7 @@ class HttpTransfer {
  private:
   void set_tls();
   void set_proxy();
+  void set_http_version(const HttpRequest& request);
   void finish_without_response(CURLcode code, bool sent_whole);
   bool set_request(const HttpRequest& request);
   bool refuse(std::string problem);

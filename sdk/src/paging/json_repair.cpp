@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "json_repair.hpp"
+#include <sluice/paging/json_response.hpp>
 
 #include <charconv>
 #include <initializer_list>
 
-namespace sluice::detail {
+namespace sluice {
 namespace {
 
 constexpr std::size_t kUnicodeEscapeBytes = 6;
@@ -58,4 +58,4 @@ std::string repair_json_values(std::string_view json) {
   return out;
 }
 
-}  // namespace sluice::detail
+}  // namespace sluice

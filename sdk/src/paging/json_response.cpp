@@ -6,7 +6,6 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "../http_outcome.hpp"
-#include "json_repair.hpp"
 
 namespace sluice {
 namespace {
@@ -30,7 +29,7 @@ JsonValue parse_or_repair(std::string_view body, JsonDocument& document) {
   try {
     return document.parse(body);
   } catch (const RecordError&) {
-    return document.parse(detail::repair_json_values(body));
+    return document.parse(repair_json_values(body));
   }
 }
 

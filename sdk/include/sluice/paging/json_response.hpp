@@ -16,6 +16,10 @@ namespace sluice {
 // Parses the body of a 2xx response. Throws for any other result, with its status and Retry-After, and for a truncated or invalid body.
 [[nodiscard]] JsonValue parse_json_response(const HttpResult& response, JsonDocument& document);
 
+// Rewrites the values that common encoders emit and JsonDocument rejects. Inside an array or object, NaN, Infinity and -Infinity become
+// strings. The escape of an unpaired surrogate becomes that of U+FFFD. All other bytes stay.
+[[nodiscard]] std::string repair_json_values(std::string_view json);
+
 // The start of an unexpected body, for an error's text. Of an HTML page, it is the title or the first text.
 [[nodiscard]] std::string response_excerpt(std::string_view body);
 
