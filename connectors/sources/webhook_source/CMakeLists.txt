@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(webhook_source DEPS fmt::fmt Boost::headers OpenSSL::SSL OpenSSL::Crypto)
+sluice_connector(webhook_source DEPS sluice_http_server)

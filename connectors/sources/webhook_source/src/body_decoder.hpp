@@ -13,10 +13,13 @@
 #include <variant>
 #include <vector>
 
-#include "http_listener.hpp"
+#include "connectors/lib/http_server/http_listener.hpp"
 #include "webhook_config.hpp"
 
 namespace sluice::webhook_source {
+
+using http_server::HttpAnswer;
+using http_server::HttpPost;
 
 struct DecodedBody {
   std::vector<std::string> payloads{};

@@ -3,13 +3,14 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <openssl/crypto.h>
 #include <openssl/hmac.h>
 
 #include <span>
 
 #include <sluice/base64.hpp>
 #include <sluice/http_request_head.hpp>
+
+#include "connectors/lib/http_server/http_listener.hpp"
 
 namespace sluice::webhook_source {
 
@@ -38,13 +39,10 @@ bool is_valid_signature(const SignatureConfig& config, std::string_view body, st
   }
   const std::span digest(buffer.data(), size);
   if (given.starts_with(name + '=')) given.remove_prefix(name.size() + 1);
+  using http_server::is_same_secret;
   return is_same_secret(given, fmt::format("{:02x}", fmt::join(digest, ""))) ||
          is_same_secret(given, fmt::format("{:02X}", fmt::join(digest, ""))) ||
          is_same_secret(given, base64_encode(std::string(digest.begin(), digest.end())));
-}
-
-bool is_same_secret(std::string_view given, std::string_view secret) {
-  return given.size() == secret.size() && CRYPTO_memcmp(given.data(), secret.data(), secret.size()) == 0;
 }
 
 }  // namespace sluice::webhook_source

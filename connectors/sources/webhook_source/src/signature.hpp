@@ -30,7 +30,4 @@ struct SignatureConfig {
 // Whether `given` is the HMAC of `body`, in hex or Base64, optionally after the name of the algorithm and "=".
 [[nodiscard]] bool is_valid_signature(const SignatureConfig& config, std::string_view body, std::string_view given);
 
-// Compares in constant time; only the length leaks.
-[[nodiscard]] bool is_same_secret(std::string_view given, std::string_view secret);
-
 }  // namespace sluice::webhook_source

@@ -8,7 +8,7 @@
 
 #include <sluice/line_decoder.hpp>
 
-#include "http_listener.hpp"
+#include "connectors/lib/http_server/http_listener.hpp"
 
 namespace sluice::webhook_source {
 
@@ -56,7 +56,8 @@ void WebhookConfig::bind(Binding<WebhookConfig>& b) {
 }
 
 void WebhookConfig::validate() const {
-  if (!is_ip_address(address)) throw ConfigError("/address", fmt::format("\"{}\" is not an IP address, such as 127.0.0.1", address));
+  if (!http_server::is_ip_address(address))
+    throw ConfigError("/address", fmt::format("\"{}\" is not an IP address, such as 127.0.0.1", address));
   try {
     validate_encoding(encoding);
   } catch (const TextError& error) {

@@ -10,11 +10,12 @@
 #include <sluice/record_json.hpp>
 #include <sluice/utf8.hpp>
 
-#include "body_decoder.hpp"
 #include "form.hpp"
 
 namespace sluice::webhook_source {
 namespace {
+
+using http_server::ListenerHandler;
 
 // As everywhere in the daemon.
 constexpr std::size_t kLabelledJsonDepthMax = 32;
@@ -51,17 +52,19 @@ WebhookSource::WebhookSource(const Config& config, Context& context)
       turned_away_(context.counter("turned_away_total", "Requests that were answered with anything but 200")) {}
 
 void WebhookSource::start() {
-  const ListenerOptions options{.address = config_.address,
-                                .port = config_.port,
-                                .max_body = config_.max_body.bytes,
-                                .max_connections = config_.max_connections,
-                                .timeout = config_.timeout,
-                                .retry_after = std::chrono::ceil<std::chrono::seconds>(config_.retry_after),
-                                .tls = config_.tls};
+  const http_server::ListenerOptions options{.address = config_.address,
+                                             .port = config_.port,
+                                             .max_body = config_.max_body.bytes,
+                                             .max_connections = config_.max_connections,
+                                             .timeout = config_.timeout,
+                                             .retry_after = std::chrono::ceil<std::chrono::seconds>(config_.retry_after),
+                                             .tls = config_.tls,
+                                             .listen_code = "webhook.listen",
+                                             .tls_code = "webhook.tls"};
   const ListenerHandler handler{.admit = [this](const HttpPost& head) { return admit(head); },
                                 .take = [this](const HttpPost& post, ListenerHandler::Answer answer) { take(post, std::move(answer)); },
                                 .answers = [this](const HttpAnswer& response) { record_response(response); }};
-  listener_ = std::make_unique<HttpListener>(options, handler);
+  listener_ = std::make_unique<http_server::HttpListener>(options, handler);
   context_.log(LogLevel::kInfo, fmt::format("listening on {}{}", listener_->url(), config_.path));
   const bool authenticates = !config_.secret.empty() || !config_.signature.header.empty() || !config_.tls.client_ca_file.empty();
   if (!authenticates && !listener_->is_loopback()) {
@@ -77,7 +80,7 @@ void WebhookSource::stop() {
 HttpAnswer WebhookSource::admit(const HttpPost& head) const {
   if (!config_.secret.empty()) {
     const auto given = head.values_of(config_.secret_header);
-    if (given.size() != 1 || !is_same_secret(given.front(), config_.secret.reveal())) {
+    if (given.size() != 1 || !http_server::is_same_secret(given.front(), config_.secret.reveal())) {
       return {403, fmt::format("the header {} is missing or does not match the secret", config_.secret_header)};
     }
   }

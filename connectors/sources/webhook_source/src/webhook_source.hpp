@@ -10,7 +10,7 @@
 #include <sluice/plugin.hpp>
 #include <sluice/push_source.hpp>
 
-#include "http_listener.hpp"
+#include "body_decoder.hpp"
 #include "webhook_config.hpp"
 
 namespace sluice::webhook_source {
@@ -35,15 +35,15 @@ class WebhookSource final : public PushSource {
  private:
   // On the listener's thread.
   [[nodiscard]] HttpAnswer admit(const HttpPost& head) const;
-  void take(const HttpPost& post, ListenerHandler::Answer answer);
+  void take(const HttpPost& post, http_server::ListenerHandler::Answer answer);
   void record_response(const HttpAnswer& response);
 
   const Config config_;
   Context& context_;
   const Counter taken_;
   const Counter turned_away_;
-  bool rejection_shown_ = false;            // on the listener's thread
-  std::unique_ptr<HttpListener> listener_;  // from start to stop
+  bool rejection_shown_ = false;                         // on the listener's thread
+  std::unique_ptr<http_server::HttpListener> listener_;  // from start to stop
 };
 
 }  // namespace sluice::webhook_source

@@ -2,6 +2,7 @@
 #include "http_listener.hpp"
 
 #include <fmt/format.h>
+#include <openssl/crypto.h>
 #include <strings.h>
 #include <sys/socket.h>
 
@@ -19,6 +20,7 @@
 #include <boost/asio/co_spawn.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
+#include <boost/asio/read.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/use_awaitable.hpp>
 #include <boost/asio/write.hpp>
@@ -29,7 +31,7 @@
 
 #include "connection_stream.hpp"
 
-namespace sluice::webhook_source {
+namespace sluice::http_server {
 namespace {
 
 namespace asio = boost::asio;
@@ -38,35 +40,43 @@ namespace http = boost::beast::http;
 using asio::ip::tcp;
 
 constexpr auto kTuple = asio::as_tuple(asio::use_awaitable);
-constexpr std::uint32_t kHeadBytesMax = 64U << 10;
 constexpr std::size_t kBufferBytesMax = 128U << 10;
 constexpr std::chrono::milliseconds kAcceptPause{100};  // after accept has failed, for example for want of descriptors
 constexpr std::chrono::milliseconds kStopGrace{500};
+constexpr std::string_view kHttp2Start = "PRI ";
+constexpr std::chrono::seconds kHttp2Tick{1};
 
 // All sessions and the listener itself live on one thread.
 struct Shared {
   ListenerOptions options;
   ListenerHandler handler;
-  std::unique_ptr<asio::ssl::context> tls = make_tls_context(options.tls);
+  std::unique_ptr<asio::ssl::context> tls = make_tls_context(options.tls, options.tls_code, handler.open_http2 != nullptr);
   bool stopping = false;
   std::chrono::sys_seconds date_second{};
   std::string date{};  // the Date header of that second
 };
 
-std::string format_response(Shared& shared, const HttpAnswer& answer, bool keep_alive, bool head_only) {
+std::string format_response(Shared& shared, const HttpResponse& response, bool keep_alive, bool head_only) {
   const auto second = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   if (std::exchange(shared.date_second, second) != second) shared.date = format_http_date(second);
   std::string extra;
-  if (answer.status == 405) extra = "Allow: POST, HEAD\r\n";
-  if (answer.status == 415) extra = "Accept-Encoding: gzip\r\n";
-  if (answer.status == 503) extra = fmt::format("Retry-After: {}\r\n", shared.options.retry_after.count());
+  for (const auto& [name, value] : response.headers) extra.append(name).append(": ").append(value).append("\r\n");
   if (!keep_alive) extra += "Connection: close\r\n";
-  const std::string_view reason = http::obsolete_reason(static_cast<http::status>(answer.status));
-  const std::string body = head_only ? std::string() : answer.text + '\n';
-  return fmt::format(
-      "HTTP/1.1 {} {}\r\nServer: sluice\r\nDate: {}\r\nContent-Type: text/plain; charset=utf-8\r\n{}Content-Length: {}\r\n\r\n{}",
-      answer.status, reason, shared.date, extra, body.size(), body);
+  const std::string_view reason = http::obsolete_reason(static_cast<http::status>(response.status));
+  const std::string_view body = head_only ? std::string_view() : response.body;
+  return fmt::format("HTTP/1.1 {} {}\r\nServer: sluice\r\nDate: {}\r\n{}Content-Length: {}\r\n\r\n{}", response.status, reason, shared.date,
+                     extra, body.size(), body);
 }
+
+// What the reader and the writer of an HTTP/2 connection share. Cancelling a timer wakes the one that waits for it.
+struct Http2Link {
+  explicit Http2Link(const asio::any_io_executor& executor) : writer_wake(executor), reader_wake(executor) {}
+  asio::steady_timer writer_wake;
+  asio::steady_timer reader_wake;
+  std::unique_ptr<Http2Connection> connection;
+  bool reader_ended = false;
+  bool writer_ended = false;
+};
 
 class Session {
  public:
@@ -81,6 +91,14 @@ class Session {
         co_return;
       }
     }
+    if (shared_.handler.open_http2) {
+      const bool has_started = co_await read_at_least(kHttp2Start.size(), shared_.options.timeout);
+      if (!has_started) co_return;
+      if (buffered().starts_with(kHttp2Start)) {
+        co_await serve_http2();
+        co_return;
+      }
+    }
     co_await serve_requests();
     if (stream_.tls() == nullptr || shared_.stopping) co_return;
     become_idle();
@@ -90,7 +108,11 @@ class Session {
 
   // Ends one that waits for a request; another one ends after its answer.
   void end_if_idle() {
-    if (std::exchange(idle_, false)) stream_.tcp().close();
+    if (shared_.stopping && http2_) {
+      http2_->writer_wake.cancel();
+    } else if (std::exchange(idle_, false)) {
+      stream_.tcp().close();
+    }
   }
   [[nodiscard]] bool is_idle() const { return idle_; }
   [[nodiscard]] std::chrono::steady_clock::time_point idle_since() const { return idle_since_; }
@@ -110,6 +132,82 @@ class Session {
     idle_since_ = std::chrono::steady_clock::now();
   }
 
+  [[nodiscard]] std::string_view buffered() const { return {static_cast<const char*>(buffer_.data().data()), buffer_.size()}; }
+
+  // A timeout of zero waits without limit.
+  asio::awaitable<bool> read_at_least(std::size_t count, std::chrono::milliseconds timeout) {
+    timeout.count() > 0 ? stream_.tcp().expires_after(timeout) : stream_.tcp().expires_never();
+    const auto [error, bytes] = co_await asio::async_read(stream_, buffer_.prepare(kHeadBytesMax), asio::transfer_at_least(count), kTuple);
+    buffer_.commit(bytes);
+    co_return !error;
+  }
+
+  // An idle connection stays open until another needs its place, because gRPC clients keep theirs.
+  asio::awaitable<void> serve_http2() {
+    const auto link = http2_ = std::make_shared<Http2Link>(stream_.get_executor());
+    const auto defer = [weak = std::weak_ptr(link), executor = stream_.get_executor()](std::function<void()> task) {
+      asio::post(executor, [weak, task = std::move(task)] {
+        const auto alive = weak.lock();
+        if (!alive) return;
+        task();
+        alive->writer_wake.cancel();
+      });
+    };
+    link->connection = shared_.handler.open_http2(shared_.options, shared_.handler, defer);
+    link->reader_wake.expires_at(asio::steady_timer::time_point::max());
+    beast::error_code ignored;
+    std::ignore = stream_.tcp().socket().set_option(tcp::no_delay(true), ignored);
+    asio::co_spawn(stream_.get_executor(), read_http2(*link), [link](const std::exception_ptr&) {
+      link->reader_ended = true;
+      link->writer_wake.cancel();
+    });
+    try {
+      co_await write_http2(*link);
+    } catch (const std::bad_alloc&) {  // NOLINT(bugprone-empty-catch): the connection ends, but the reader must end first
+    }
+    link->writer_ended = true;
+    http2_.reset();
+    link->reader_wake.cancel();
+    // Closing a socket with unread bytes resets it, which can cost the client its last response.
+    std::ignore = stream_.tcp().socket().shutdown(tcp::socket::shutdown_send, ignored);
+    while (!link->reader_ended) {
+      link->writer_wake.expires_after(kHttp2Tick);
+      co_await link->writer_wake.async_wait(kTuple);
+      abort();
+    }
+  }
+
+  // Reads only after the output has left, so a client that does not read cannot make it grow.
+  asio::awaitable<void> read_http2(Http2Link& link) {
+    for (bool has_bytes = true; has_bytes;) {
+      if (!link.writer_ended) {
+        link.connection->receive(buffered());
+        idle_ = idle_ && link.connection->is_idle();
+        link.writer_wake.cancel();
+        co_await link.reader_wake.async_wait(kTuple);
+      }
+      buffer_.clear();
+      has_bytes = co_await read_at_least(1, std::chrono::milliseconds::zero());
+    }
+  }
+
+  asio::awaitable<void> write_http2(Http2Link& link) {
+    while (!link.reader_ended) {
+      const std::string output = link.connection->output();
+      if (!output.empty()) {
+        stream_.tcp().expires_after(shared_.options.timeout);
+        const auto [error, bytes] = co_await asio::async_write(stream_, asio::buffer(output), kTuple);
+        if (error) co_return;
+        continue;
+      }
+      if (link.connection->is_finished() || (shared_.stopping && link.connection->is_idle())) co_return;
+      if (!idle_ && link.connection->is_idle()) become_idle();
+      link.reader_wake.cancel();
+      link.writer_wake.expires_after(kHttp2Tick);
+      co_await link.writer_wake.async_wait(kTuple);
+    }
+  }
+
   asio::awaitable<void> serve_requests() {
     bool go_on = true;
     while (go_on && !shared_.stopping) {
@@ -120,6 +218,7 @@ class Session {
       stream_.tcp().expires_after(shared_.options.timeout);
       const auto [error, bytes] = co_await http::async_read_header(stream_, buffer_, parser, kTuple);
       if (!std::exchange(idle_, false)) co_return;  // evicted, so the request could not be answered
+      content_type_ = std::string_view(parser.get()[http::field::content_type]);
       if (error) {
         co_await refuse_unread(error);
         co_return;
@@ -215,9 +314,9 @@ class Session {
   }
 
   asio::awaitable<bool> write(HttpAnswer answer, bool keep_alive, bool head_only) {
-    shared_.handler.answers(answer);
     // One buffer makes one TLS record.
-    const std::string text = format_response(shared_, answer, keep_alive, head_only);
+    const std::string text =
+        format_response(shared_, respond(shared_.options, shared_.handler, content_type_, answer), keep_alive, head_only);
     const std::size_t sent = send_without_waiting(text);
     if (sent == text.size()) co_return true;
     stream_.tcp().expires_after(shared_.options.timeout);
@@ -252,6 +351,8 @@ class Session {
   Shared& shared_;
   ConnectionStream stream_;
   beast::flat_buffer buffer_;
+  std::shared_ptr<Http2Link> http2_;  // while its writer runs
+  std::string content_type_;          // of the current request
   bool idle_ = true;
   std::chrono::steady_clock::time_point idle_since_ = std::chrono::steady_clock::now();
 };
@@ -264,6 +365,22 @@ std::vector<std::string_view> HttpPost::values_of(std::string_view name) const {
     if (header.size() == name.size() && strncasecmp(header.data(), name.data(), name.size()) == 0) values.emplace_back(value);
   }
   return values;
+}
+
+HttpResponse respond(const ListenerOptions& options, const ListenerHandler& handler, std::string_view content_type,
+                     const HttpAnswer& answer) {
+  handler.answers(answer);
+  std::optional<HttpResponse> response = handler.render ? handler.render(content_type, answer) : std::nullopt;
+  if (!response)
+    response = {.status = answer.status, .headers = {{"Content-Type", "text/plain; charset=utf-8"}}, .body = answer.text + '\n'};
+  if (response->status == 405) response->headers.emplace_back("Allow", "POST, HEAD");
+  if (response->status == 415) response->headers.emplace_back("Accept-Encoding", "gzip");
+  if (response->status == 503) response->headers.emplace_back("Retry-After", std::to_string(options.retry_after.count()));
+  return *std::move(response);
+}
+
+bool is_same_secret(std::string_view given, std::string_view secret) {
+  return given.size() == secret.size() && CRYPTO_memcmp(given.data(), secret.data(), secret.size()) == 0;
 }
 
 bool is_ip_address(const std::string& text) {
@@ -310,7 +427,7 @@ class HttpListener::Impl {
       const char* hint = error.code() == asio::error::address_in_use
                              ? "another process is using the port; find it with `ss -ltnp`"
                              : "the address must belong to this machine, and ports below 1024 need CAP_NET_BIND_SERVICE";
-      throw ConnectorError("webhook.listen",
+      throw ConnectorError(shared_.options.listen_code,
                            fmt::format("cannot listen on {} port {}: {}", shared_.options.address, at.port(), error.code().message()),
                            {.hint = hint});
     }
@@ -380,4 +497,4 @@ bool HttpListener::is_loopback() const {
   return impl_->endpoint().address().is_loopback();
 }
 
-}  // namespace sluice::webhook_source
+}  // namespace sluice::http_server

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <string>
 #include <utility>
 
 #include <boost/asio/ssl/context.hpp>
@@ -10,10 +11,11 @@
 
 #include <sluice/tls_server.hpp>
 
-namespace sluice::webhook_source {
+namespace sluice::http_server {
 
 // Returns null if TLS is not configured. Throws ConnectorError if a file cannot be loaded, so that the host tries again.
-[[nodiscard]] std::unique_ptr<boost::asio::ssl::context> make_tls_context(const TlsServerSettings& config);
+[[nodiscard]] std::unique_ptr<boost::asio::ssl::context> make_tls_context(const TlsServerSettings& config, const std::string& error_code,
+                                                                          bool offers_http2);
 
 // An Asio stream over TCP, with or without TLS. Timeouts set on tcp() apply to both.
 class ConnectionStream {
@@ -47,4 +49,4 @@ class ConnectionStream {
   std::unique_ptr<Tls> tls_;
 };
 
-}  // namespace sluice::webhook_source
+}  // namespace sluice::http_server

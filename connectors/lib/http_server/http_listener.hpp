@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -12,14 +13,21 @@
 
 #include <sluice/tls_server.hpp>
 
-namespace sluice::webhook_source {
+#include "http2_connection.hpp"
+
+namespace sluice::http_server {
+
+using HttpFields = std::vector<std::pair<std::string, std::string>>;
+
+inline constexpr std::uint32_t kHeadBytesMax = 64U << 10;
 
 struct HttpPost {
   std::string path;  // without the query
-  std::vector<std::pair<std::string, std::string>> headers;
+  HttpFields headers;
   std::vector<std::string> content_codings;  // in lower case
   std::string body;
   std::string query{};  // as sent, without the question mark
+  bool is_http2 = false;
 
   // The values of all headers of this name, in order; upper and lower case are the same.
   [[nodiscard]] std::vector<std::string_view> values_of(std::string_view name) const;
@@ -30,6 +38,13 @@ struct HttpAnswer {
   std::string text;  // one line for a person
 };
 
+struct HttpResponse {
+  unsigned status = 200;
+  HttpFields headers{};
+  std::string body{};
+  HttpFields trailers{};  // sent only with HTTP/2
+};
+
 struct ListenerOptions {
   std::string address;
   std::uint16_t port = 0;  // 0 = any free one
@@ -38,6 +53,8 @@ struct ListenerOptions {
   std::chrono::milliseconds timeout{0};  // for a request to arrive, and then for its answer
   std::chrono::seconds retry_after{0};   // goes with each answer 503
   TlsServerSettings tls{};
+  std::string listen_code{};  // of the errors that the constructor throws
+  std::string tls_code{};
 };
 
 // What an HttpListener asks. Called on its thread, so neither may block.
@@ -50,7 +67,18 @@ struct ListenerHandler {
   std::function<void(HttpPost post, Answer answer)> take;
   // Before each answer that is sent, the listener's own among them.
   std::function<void(const HttpAnswer& answer)> answers;
+  // Optional: the response to a request with this Content-Type header. By default, and without a result, it is the answer's text.
+  std::function<std::optional<HttpResponse>(std::string_view content_type, const HttpAnswer& answer)> render{};
+  // Optional: serves a connection that starts with HTTP/2's preface. The options and the handler outlive the result.
+  std::function<std::unique_ptr<Http2Connection>(const ListenerOptions&, const ListenerHandler&, Http2Connection::Defer)> open_http2{};
 };
+
+// Reports the answer to the handler, and returns its response.
+[[nodiscard]] HttpResponse respond(const ListenerOptions& options, const ListenerHandler& handler, std::string_view content_type,
+                                   const HttpAnswer& answer);
+
+// Compares in constant time; only the length leaks.
+[[nodiscard]] bool is_same_secret(std::string_view given, std::string_view secret);
 
 [[nodiscard]] bool is_ip_address(const std::string& text);
 
@@ -73,4 +101,4 @@ class HttpListener {
   std::unique_ptr<Impl> impl_;
 };
 
-}  // namespace sluice::webhook_source
+}  // namespace sluice::http_server
