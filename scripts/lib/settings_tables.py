@@ -30,7 +30,7 @@ RELATED = {
     "postgres_sink": ["postgres_cdc_source"], "postgres_source": ["postgres_cdc_source"], "mysql_cdc_source": ["postgres_cdc_source"],
     "mysql_sink": ["postgres_sink", "mysql_cdc_source"], "mysql_source": ["postgres_source", "mysql_cdc_source"],
 } | {name: ["http_source"] for name in ("clickhouse_sink", "elasticsearch_sink", "elasticsearch_source", "http_sink", "influxdb_sink",
-                                        "influxdb_source", "loki_sink", "meilisearch_sink")}
+                                        "influxdb_source", "loki_sink", "meilisearch_sink", "otlp_sink")}
 # A page describes these even if the related page does.
 ESSENTIAL = {"url", "mode", "command", "config", "select", "tables", "query", "cursor_columns"}
 # These only repeat a part of the `url` that replaces them.
@@ -88,6 +88,7 @@ ADVANCED_IN = {
     "mysql_cdc_source": ["cascades", "debezium.*", "global_read_lock", "query", "start_position"],
     "mysql_sink": ["payload_column"],
     "nats_source": ["consumer", "format"],
+    "otlp_source": ["tls.key_password"],
     "postgres_cdc_source": ["debezium.*", "jobs", "publication", "query"],
     "postgres_sink": ["jobs", "payload_column"],
     "redis_sink": ["database"],

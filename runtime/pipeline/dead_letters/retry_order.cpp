@@ -32,7 +32,7 @@ RetryOrder::Replaces RetryOrder::replaced_by(const config::ConnectorConfig& sink
   // These only append in their other modes. The destination of any other sink may keep one record for each key.
   constexpr auto kAppendingSinks = std::to_array<std::string_view>(
       {"clickhouse_sink", "delta_sink", "elasticsearch_sink", "file_sink", "iceberg_sink", "influxdb_sink", "loki_sink", "mongodb_sink",
-       "mysql_sink", "null_sink", "postgres_sink", "redis_sink", "s3_sink", "sqlite_sink", "stdout_sink"});
+       "mysql_sink", "null_sink", "otlp_sink", "postgres_sink", "redis_sink", "s3_sink", "sqlite_sink", "stdout_sink"});
   const boost::json::value settings = changes::parse_or_null(sink.plugin_config_json);
   const std::string mode = changes::text_of(settings, "mode");
   const std::string id = changes::text_of(settings, "id");

@@ -5,7 +5,7 @@ import unittest
 
 from tests.compat.states import sample
 
-STATELESS = {"webhook_source", "mqtt_sink", "null_sink"}
+STATELESS = {"webhook_source", "mqtt_sink", "null_sink", "otlp_sink", "otlp_source"}
 BUNDLED = {path.parent.name: path.parent for kind in ("sources", "sinks") for path in sample.ROOT.glob(f"connectors/{kind}/*/CMakeLists.txt")}
 # No release has written their state. They need samples as soon as a release's surface names them.
 SURFACES = "".join(path.read_text(encoding="utf-8") for path in sample.HERE.parent.glob("*/surface.txt"))

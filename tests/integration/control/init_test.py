@@ -51,7 +51,7 @@ class Init(unittest.TestCase):
         self.assertTrue(sources and sinks)
         sources.remove("random_source")  # some sinks refuse its payloads
         # Some sinks refuse change events, so they come first, and the sources of those last.
-        sinks.sort(key=lambda sink: sink not in ("influxdb_sink", "loki_sink"))
+        sinks.sort(key=lambda sink: sink not in ("influxdb_sink", "loki_sink", "otlp_sink"))
         sources.sort(key=lambda source: "cdc" in source or source == "mongodb_source")
         for number, (source, sink) in enumerate([("random", "null"), *itertools.zip_longest(sources, sinks, fillvalue="file")]):
             with self.subTest(source=source, sink=sink):

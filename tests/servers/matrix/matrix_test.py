@@ -10,6 +10,7 @@ import unittest
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
+from tests.servers.otlp import ends as otlp
 from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import job_section
 from tests.support.daemon import Daemon
@@ -40,6 +41,7 @@ GROUPS = {
     "queues": [*((origin, to.Postgres) for origin in (of.Mqtt, of.Nats, of.Redis, of.Syslog)),
                *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
     "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null), (of.Csv, to.Loki)],
+    "otlp": [(otlp.OtlpSdk, otlp.PostgresLogs), (of.Csv, otlp.Otlp)],
     "delta": [(of.Csv, to.Delta)],
     "meilisearch": [(of.Csv, to.Meilisearch), (of.PostgresPolling, to.Meilisearch), (of.HttpWithOwnKey, to.Meilisearch),
                     (of.PostgresChanges, to.Meilisearch)],

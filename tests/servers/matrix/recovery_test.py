@@ -14,6 +14,7 @@ from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import KafkaServer
 from tests.servers.matrix.proxied_job import PATIENCE, ROW_BYTES, ProxiedJob, run_together
 from tests.servers.mirror_conformance.servers import shared
+from tests.servers.otlp.ends import Otlp
 from tests.support.command_line import SOURCE, main
 from tests.support.faulty_proxy import FaultyProxy
 from tests.support.ports import reserve_port
@@ -22,7 +23,7 @@ from tests.support.waiting import wait_for
 
 LOAD_ROWS, LATER_ROWS = 2000, 500
 WITHOUT_SERVER = {"airbyte_source", "file_source", "random_source", "singer_source", "sqlite_sink", "sqlite_source", "syslog_source", "webhook_source",
-                  "file_sink", "null_sink", "stdout_sink"}
+                  "file_sink", "null_sink", "stdout_sink", "otlp_source"}
 
 
 class Row(NamedTuple):
@@ -58,6 +59,7 @@ GROUPS = {
                sink(to.Mqtt, may_repeat=True), sink(to.Nats), sink(to.Redis, may_repeat=True)],
     "delta": [sink(to.Delta)],
     "loki": [sink(to.Loki)],
+    "otlp": [sink(Otlp, may_repeat=True)],
     "meilisearch": [sink(to.Meilisearch)],
 }
 

@@ -58,7 +58,8 @@ def without_events(ends):
     """Removes what a job file derives for events, which connector files do not get."""
     derived = {"webhook_source": "mode", "kafka_source": "metadata_headers", "influxdb_sink": "tags", "http_sink": "payload_only",
                "sqlite_sink": "add_key_columns"}
-    parses_for_events = ends[0]["plugin"] == "syslog_source" and ends[1]["plugin"] in ("file_sink", "http_sink", "loki_sink", "s3_sink", "stdout_sink")
+    parses_for_events = ends[0]["plugin"] == "syslog_source" and ends[1]["plugin"] in ("file_sink", "http_sink", "loki_sink", "otlp_sink", "s3_sink",
+                                                                                       "stdout_sink")
     for end in ends:
         end["plugin_config"].pop(derived.get(end["plugin"], "record_envelope"), None)
         if end["plugin"] == "http_sink":

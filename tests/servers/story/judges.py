@@ -9,6 +9,7 @@ from tests.servers.matrix import destinations as to
 from tests.servers.matrix.ends import TABLE, KafkaServer, S3Server, with_arrow
 from tests.servers.mirror_conformance.queries.adapter import SqlQueries
 from tests.servers.mirror_conformance.servers import shared
+from tests.servers.otlp import ends as otlp
 from tests.support.catalogue import run
 
 
@@ -174,6 +175,11 @@ class Loki(Consumed, to.Loki):
 
     def from_file(self, origin, path):
         return [json.loads(line)["id"] for labels, line in self.server.entries(self.name) if labels["filename"] == path]
+
+
+class Otlp(Consumed, otlp.Otlp):
+    def later(self, origin, moment):
+        return [record["attributes"]["id"] for record in self.records() if record["time"] > int(moment.timestamp()) * 10**9]
 
 
 class Http(Consumed, to.Http):

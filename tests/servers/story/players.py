@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import TABLE, S3Server
 from tests.servers.mirror_conformance.servers import shared
+from tests.servers.otlp import ends as otlp
 from tests.servers.redis.adapter import encode
 from tests.servers.story.story import BACKLOG, EDITS
 from tests.support.catalogue import ndjson
@@ -30,9 +31,9 @@ def csv_text(items):
     return text.getvalue()
 
 
-def from_json(document):
+def from_json(document, table=TABLE):
     return (f"SELECT ({document} -> 'id')::int AS id, {document} ->> 'zip' AS zip, ({document} -> 'price')::numeric AS price, "
-            f"({document} ->> 'sold_at')::timestamptz AS sold_at, {document} ->> 'note' AS note FROM {TABLE}")
+            f"({document} ->> 'sold_at')::timestamptz AS sold_at, {document} ->> 'note' AS note FROM {table}")
 
 
 class Player:
@@ -82,6 +83,10 @@ class S3(Appending, of.S3):
 
 class Webhook(Appending, of.Webhook):
     pass
+
+
+class OtlpSdk(Appending, otlp.OtlpSdk):
+    view = from_json("attributes", "logs")
 
 
 class Kafka(Appending, of.Kafka):

@@ -53,6 +53,7 @@ GROUPS = {
                *source(of.Syslog)],
     "local": [*sink(to.File), *sink(to.Stdout)],
     "loki": sink(to.Loki),
+    "otlp": [*sink(to.Otlp), *source(of.OtlpSdk, to.Otlp)],
     "delta": sink(to.Delta),
     "meilisearch": sink(to.Meilisearch),
 }

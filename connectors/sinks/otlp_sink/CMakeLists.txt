@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_connector(otlp_sink DEPS sluice_otlp)
