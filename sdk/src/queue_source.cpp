@@ -45,7 +45,7 @@ void QueueSource::poll(const PollRequest& request, SourceWriter& writer) {
                               .headers = headers,
                               .origin_timestamp_us = message.timestamp_us,
                               .format = static_cast<Format>(message.format)};
-    if (writer.append(record) == AppendResult::kFull) break;
+    if ((message.problem.empty() ? writer.append(record) : writer.reject(record, message.problem)) == AppendResult::kFull) break;
   }
   emitted_ += writer.handed_out();
   writer.set_state(std::string(kQueueStarted) + save());

@@ -21,6 +21,7 @@ struct QueueMessage {
   std::int64_t timestamp_us = 0;
   MessageFormat format = MessageFormat::kRaw;
   std::string receipt{};  // identifies the message to QueueSource::acknowledge
+  std::string problem{};  // if set, the message becomes a dead letter with this reason, and is then acknowledged
 };
 
 // Base of a source whose broker redelivers messages until they are acknowledged. It keeps fetched messages until the log has them, and only
