@@ -67,6 +67,8 @@ CSV = ["csv.date_order", "csv.decimal_separator", "csv.escape", "csv.header_line
 # Patterns of the keys that are advanced in one connector. Many reproduce a property of a Kafka Connect connector.
 ADVANCED_IN = {
     "airbyte_source": ["directory", "ignore_deletes", "records"],
+    "amqp_sink": ["vhost"],
+    "amqp_source": ["format", "vhost"],
     "clickhouse_sink": ["compression", "payload_column", "settings", "token"],
     "delta_sink": ["tls.ca_file"],
     "elasticsearch_sink": ["compression", "failover_urls", "nested_text", "payload_field", "pipeline", "token"],

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the Redis, MQTT and NATS adapters share."""
+"""What the Redis, MQTT, NATS and AMQP adapters share."""
 from tests.support.catalogue import PASSWORD, Case, Json
 from tests.support.server import Server
 
@@ -10,6 +10,7 @@ class Broker(Server):
 
 class BrokerCase(Case):
     server: Broker
+    conformance_program = "queue_connectors_test"
 
     def connection(self) -> Json:
         return {"address": f"127.0.0.1:{self.server.port}", "username": "sluice", "password": PASSWORD}
@@ -38,4 +39,4 @@ class BrokerCase(Case):
     def test_conformance(self) -> None:
         assert self.server.process
         suite = self.plugin.title().replace("_", "")
-        self.gtest("queue_connectors_test", f"--gtest_filter=*{suite}*", SLUICE_TEST_PID=self.server.process.pid)
+        self.gtest(self.conformance_program, f"--gtest_filter=*{suite}*", SLUICE_TEST_PID=self.server.process.pid)

@@ -83,6 +83,7 @@ void Socket::start_tls(const TlsSettings& tls) {
   SSL_CTX* options = owner.get();
   if (options == nullptr) fail_tls("cannot set up TLS");
   SSL_CTX_set_min_proto_version(options, TLS1_2_VERSION);
+  SSL_CTX_set_mode(options, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
   SSL_CTX_set_verify(options, SSL_VERIFY_PEER, nullptr);
   SSL_CTX_set_options(options, SSL_OP_IGNORE_UNEXPECTED_EOF);                        // the protocols frame their own messages
   SSL_CTX_set_default_passwd_cb(options, [](char*, int, int, void*) { return 0; });  // never prompt on the terminal
@@ -108,14 +109,19 @@ void Socket::start_tls(const TlsSettings& tls) {
 
 void Socket::write(std::string_view bytes) {
   while (!bytes.empty()) {
+    const std::size_t written = write_until(bytes, deadline_after(context_, timeout_));
+    if (written == 0) fail_timeout();
+    bytes.remove_prefix(written);
+  }
+}
+
+std::size_t Socket::write_until(std::string_view bytes, std::uint64_t deadline_ns) {
+  do {
     clear_errors();
     std::size_t written = 0;
-    if (BIO_write_ex(bio_.get(), bytes.data(), bytes.size(), &written) == 1) {
-      bytes.remove_prefix(written);
-    } else if (!wait_to_retry(deadline_after(context_, timeout_))) {
-      fail_timeout();
-    }
-  }
+    if (BIO_write_ex(bio_.get(), bytes.data(), bytes.size(), &written) == 1) return written;
+  } while (wait_to_retry(deadline_ns));
+  return 0;
 }
 
 std::string_view Socket::read_until(std::uint64_t deadline_ns) {

@@ -22,6 +22,8 @@ class Socket {
 
   void start_tls(const TlsSettings& tls);
   void write(std::string_view bytes);
+  // Returns how many bytes it wrote, which is 0 at the deadline. The next write must then start with the same bytes.
+  [[nodiscard]] std::size_t write_until(std::string_view bytes, std::uint64_t deadline_ns);
   // Returns the next bytes, valid until the next read, or none at the deadline.
   [[nodiscard]] std::string_view read_until(std::uint64_t deadline_ns);
   // Throws net.unavailable.

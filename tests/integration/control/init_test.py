@@ -105,7 +105,7 @@ class Init(unittest.TestCase):
             self.assertEqual((job["edition"], job["source"]["plugin"]), (4, "file_source"))
 
     def test_a_job_file_names_each_server_with_a_url(self):
-        for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats":
+        for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats", "amqp":
             if (BUILD / f"plugins/{plugin}_sink.so").exists():
                 self.assertEqual(json.loads(self.sluice("init", plugin, "--source", plugin, "--sink", plugin, "--json"))["findings"], [])
                 job = tomllib.loads((self.root / f"{plugin}.toml").read_text())

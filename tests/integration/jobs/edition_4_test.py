@@ -107,7 +107,8 @@ class Edition4(unittest.TestCase):
     def test_every_queue_source_splits_arrays(self) -> None:
         address = "127.0.0.1:1"
         queues = {"mqtt": {"address": address, "topics": ["t"]}, "nats": {"address": address, "stream": "s"},
-                  "redis": {"address": address, "key": "k"}, "kafka": {"brokers": [address], "topics": ["t"]}}
+                  "redis": {"address": address, "key": "k"}, "kafka": {"brokers": [address], "topics": ["t"]},
+                  "amqp": {"address": address, "queue": "q"}}
         for name, settings in queues.items():
             self.daemon.deploy(name, "edition = 4\n" + job_section("source", f"{name}_source", **settings) + job_section("sink", "stdout_sink"))
         definitions = [entry["definition"] for entry in json.loads(self.daemon.run("check", "--expand", "--json")[1])["expansion"]]

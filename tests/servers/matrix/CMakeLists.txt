@@ -5,19 +5,19 @@ function(sluice_matrix_test name file)
 endfunction()
 
 sluice_matrix_test(Matrix.local matrix_test.py local Coverage)
-foreach(group IN ITEMS clickhouse delta http iceberg kafka meilisearch mongodb mysql opensearch otlp parquet postgres queues s3 sqlite)
+foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka meilisearch mongodb mysql opensearch otlp parquet postgres queues s3 sqlite)
   sluice_matrix_test(Matrix.${group} matrix_test.py ${group})
 endforeach()
 
 sluice_matrix_test(Matrix.source_types source_types_test.py)
 
-foreach(group IN ITEMS clickhouse kafka mongodb mysql queues s3)
+foreach(group IN ITEMS amqp clickhouse kafka mongodb mysql queues s3)
   sluice_matrix_test(Urls.${group} urls_test.py -k ${group})
 endforeach()
 
 sluice_matrix_test(ProxyFaults.coverage recovery_test.py Coverage)
 sluice_matrix_test(RoundTrips.coverage trips_test.py Coverage)
-foreach(group IN ITEMS clickhouse delta http iceberg kafka loki meilisearch mongodb mysql opensearch otlp postgres queues s3)
+foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka loki meilisearch mongodb mysql opensearch otlp postgres queues s3)
   sluice_matrix_test(ProxyFaults.${group} recovery_test.py ${group})
   sluice_matrix_test(RoundTrips.${group} trips_test.py ${group})
 endforeach()

@@ -198,6 +198,10 @@ class Mqtt(Destination):
         return self.case.read()
 
 
+class Amqp(Mqtt):
+    plugin = "amqp"
+
+
 class Nats(Mqtt):
     plugin = "nats"
 

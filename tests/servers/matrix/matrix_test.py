@@ -40,6 +40,7 @@ GROUPS = {
     "http": [(of.Http, to.Postgres), (of.Influxdb, to.Postgres), (of.Webhook, to.Postgres), (of.Csv, to.Http), (of.Csv, to.Influxdb)],
     "queues": [*((origin, to.Postgres) for origin in (of.Mqtt, of.Nats, of.Redis, of.Syslog)),
                *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
+    "amqp": [(of.Amqp, to.Postgres), (of.Csv, to.Amqp)],
     "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null), (of.Csv, to.Loki)],
     "otlp": [(otlp.OtlpSdk, otlp.PostgresLogs), (of.Csv, otlp.Otlp)],
     "delta": [(of.Csv, to.Delta)],

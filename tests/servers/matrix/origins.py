@@ -294,6 +294,10 @@ class Mqtt(Origin):
         self.case.send(rows)
 
 
+class Amqp(Mqtt):
+    plugin = "amqp"
+
+
 class Nats(Mqtt):
     plugin = "nats"
 

@@ -57,6 +57,7 @@ GROUPS = {
     "http": [source(of.Http), source(of.Influxdb, may_repeat=True), sink(to.Http, may_repeat=True), sink(to.Influxdb)],
     "queues": [*(source(origin, may_repeat=True) for origin in (of.Mqtt, of.Nats, of.Redis)),
                sink(to.Mqtt, may_repeat=True), sink(to.Nats), sink(to.Redis, may_repeat=True)],
+    "amqp": [source(of.Amqp, may_repeat=True), sink(to.Amqp, may_repeat=True)],
     "delta": [sink(to.Delta)],
     "loki": [sink(to.Loki)],
     "otlp": [sink(Otlp, may_repeat=True)],

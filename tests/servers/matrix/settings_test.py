@@ -20,7 +20,7 @@ from tests.support.connector_files import job_section
 SOURCES, SINKS = (sorted(path.parent.name for path in SOURCE.glob(f"connectors/{kind}/*/README.md")) for kind in ("sources", "sinks"))
 ADDRESSES = {"address", "brokers", "bucket", "command", "connection", "database", "directory", "host", "namespace", "path", "port", "s3", "url",
              "username"}
-WHAT_TO_READ = {"cursor_columns", "index", "key", "measurement", "paths", "stream", "table", "topics"}
+WHAT_TO_READ = {"cursor_columns", "index", "key", "measurement", "paths", "queue", "stream", "table", "topics"}
 
 
 def sluice(*words):

@@ -46,6 +46,10 @@ class Urls(Cell):
             with self.subTest(secure):
                 self.deliver(by_url(origin, plain), by_url(destination, secure + server, tls=True))
 
+    def test_amqp(self):
+        server = "://{username}:{password}@{address}"
+        self.deliver(by_url(of.Amqp, f"amqp{server}/"), by_url(to.Amqp, f"amqps{server}/%2F", tls=True))
+
     def test_kafka(self):
         self.deliver(by_url(of.Kafka, "kafka://{brokers[0]},{brokers[0]}"), by_url(to.Kafka, "kafka://{brokers[0]}"))
 

@@ -190,6 +190,10 @@ class Mqtt(Consumed, to.Mqtt):
     pass
 
 
+class Amqp(Consumed, to.Amqp):
+    pass
+
+
 class Nats(Consumed, to.Nats):
     def messages(self):
         return objects(self.case.server.client("consume", self.name, self.case.server.count(self.name)))

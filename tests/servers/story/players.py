@@ -97,6 +97,10 @@ class Mqtt(Appending, of.Mqtt):
     pass
 
 
+class Amqp(Appending, of.Amqp):
+    pass
+
+
 class Nats(Appending, of.Nats):
     pass
 

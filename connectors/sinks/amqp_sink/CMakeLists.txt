@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(librabbitmq)
+sluice_connector(amqp_sink DEPS sluice_amqp PACKAGE amqp)
