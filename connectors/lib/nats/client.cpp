@@ -38,7 +38,7 @@ void write_unless_empty(std::string_view name, std::string_view value, JsonWrite
   if (!value.empty()) json.key(name).string(value);
 }
 
-Client::Client(const ClientSettings& settings, const Context& context)
+Client::Client(const ClientSettings& settings, const Context& context, Inbox inbox)
     : context_(context),
       timeout_(settings.timeout),
       socket_(context, BrokerAddress::parse(settings.address, kDefaultPort), timeout_),
@@ -54,10 +54,10 @@ Client::Client(const ClientSettings& settings, const Context& context)
   } else if (tls_required) {
     throw ConnectorError("net.tls", "the NATS server requires TLS", {.hint = "set tls.enabled = true"});
   }
-  log_in(settings, info["nonce"].text());
+  log_in(settings, info["nonce"].text(), inbox);
 }
 
-void Client::log_in(const ClientSettings& settings, std::string_view nonce) {
+void Client::log_in(const ClientSettings& settings, std::string_view nonce, Inbox inbox) {
   output_ = "CONNECT ";
   JsonWriter json(output_, JsonWriter::Text::kUnchecked);
   json.begin_object().key("verbose").boolean(false).key("pedantic").boolean(false).key("headers").boolean(true);
@@ -73,13 +73,36 @@ void Client::log_in(const ClientSettings& settings, std::string_view nonce) {
     write_unless_empty("sig", credentials.sign(nonce), json);
   }
   json.end_object();
-  output_.append("\r\nSUB ").append(inbox_).append("* 1\r\nPING\r\n");
+  output_ += "\r\n";
+  if (inbox == Inbox::kWith) subscribe(inbox_ + "*");
+  ping();
   expect(Frame::Kind::kPong);
 }
 
-void Client::publish(std::string_view subject, std::string_view body) {
-  output_.append("PUB ").append(subject);
-  queue_content({}, body);
+void Client::subscribe(std::string_view subject) {
+  output_.append("SUB ").append(subject).append(" 1\r\n");
+}
+
+void Client::unsubscribe() {
+  output_ += "UNSUB 1\r\n";
+}
+
+void Client::ping() {
+  output_ += "PING\r\n";
+  ++open_pings_;
+}
+
+std::optional<Frame> Client::receive_until_pong() {
+  while (open_pings_ > 0) {
+    const Frame frame = expect(Frame::Kind::kPong);
+    if (frame.kind == Frame::Kind::kMessage) return frame;
+  }
+  return std::nullopt;
+}
+
+void Client::publish(std::string_view subject, std::string_view body, std::string_view headers) {
+  output_.append(headers.empty() ? "PUB " : "HPUB ").append(subject);
+  queue_content(headers, body);
 }
 
 std::uint64_t Client::request(std::string_view subject, std::string_view body, std::string_view headers) {
@@ -117,13 +140,15 @@ Frame Client::expect(Frame::Kind kind) {
   return *frame;
 }
 
+// Returns the next frame of this kind, or an earlier message.
 std::optional<Frame> Client::next_frame(Frame::Kind kind, Duration wait) {
   const std::uint64_t deadline = net::deadline_after(context_, wait);
   for (;;) {
     flush();
     if (const std::optional<Frame> frame = parse_frame(std::string_view(input_).substr(parsed_))) {
       parsed_ += frame->size;
-      if (frame->kind == kind) return frame;
+      if (frame->kind == Frame::Kind::kPong && open_pings_ > 0) --open_pings_;
+      if (frame->kind == kind || frame->kind == Frame::Kind::kMessage) return frame;
       if (frame->kind == Frame::Kind::kError) throw_server_error(frame->body);
       if (frame->kind == Frame::Kind::kPing) output_ += "PONG\r\n";
       continue;

@@ -30,19 +30,30 @@ struct ClientSettings : BrokerSettings {
 // Writes a member of the open object, unless the value is empty.
 void write_unless_empty(std::string_view name, std::string_view value, JsonWriter& json);
 
-// An authenticated connection with one inbox for all responses. Failures throw ConnectorError, after which the client is unusable. A
-// returned frame or JSON value is valid until the next one.
+// An authenticated connection with at most one subscription. Failures throw ConnectorError, after which the client is unusable. A returned
+// frame or JSON value is valid until the next one.
 class Client {
  public:
-  Client(const ClientSettings& settings, const Context& context);
+  // Requests need the inbox, which is the subscription for all responses.
+  enum class Inbox : bool { kWithout, kWith };
+
+  Client(const ClientSettings& settings, const Context& context, Inbox inbox = Inbox::kWith);
+
+  // For a client without an inbox. Both take effect with the next ping.
+  void subscribe(std::string_view subject);
+  void unsubscribe();
+  // The server responds after it has processed the earlier operations, and sent the messages that it had accepted for this client.
+  void ping();
+  // Returns the next message that precedes the response to the last ping, or nothing once that has arrived. Fails after the timeout.
+  [[nodiscard]] std::optional<Frame> receive_until_pong();
 
   // Both queue a message. The caller has validated the subject. Requests get consecutive IDs from 1.
-  void publish(std::string_view subject, std::string_view body);
+  void publish(std::string_view subject, std::string_view body, std::string_view headers = {});
   std::uint64_t request(std::string_view subject, std::string_view body, std::string_view headers = {});
   // The ID of the request that a message responds to, or 0.
   [[nodiscard]] std::uint64_t request_id(const Frame& message) const;
 
-  // Sends the queued messages and returns the next message in the inbox, or nothing after `wait`.
+  // Sends the queued messages and returns the next message, or nothing after `wait`.
   [[nodiscard]] std::optional<Frame> try_receive(Duration wait);
   // The same, but fails after the timeout.
   [[nodiscard]] Frame receive();
@@ -52,7 +63,7 @@ class Client {
   [[nodiscard]] std::size_t max_payload() const { return max_payload_; }
 
  private:
-  void log_in(const ClientSettings& settings, std::string_view nonce);
+  void log_in(const ClientSettings& settings, std::string_view nonce, Inbox inbox);
   [[nodiscard]] std::optional<Frame> next_frame(Frame::Kind kind, Duration wait);
   Frame expect(Frame::Kind kind);
   void queue_content(std::string_view headers, std::string_view body);
@@ -63,6 +74,7 @@ class Client {
   net::Socket socket_;
   std::string inbox_;
   std::uint64_t last_request_ = 0;
+  std::uint64_t open_pings_ = 0;
   std::size_t max_payload_ = 0;
   std::string output_;
   std::string input_;

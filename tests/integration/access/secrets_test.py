@@ -38,7 +38,7 @@ MONGODB = {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}
 BY_PLUGIN = {"mongodb_sink": MONGODB, "mongodb_source": MONGODB, "mysql_sink": {"port": "PORT"},
              "postgres_source": {"table": "t", "cursor_columns": ["id"]}, "mysql_source": {"port": "PORT", "table": "t", "cursor_columns": ["id"]},
              "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
-             "amqp_sink": {"routing_key": "q"},
+             "amqp_sink": {"routing_key": "q"}, "nats_source": {"stream": "s"},
              "s3_sink": {"url": HTTP, "bucket": "bucket", **AWS}, "s3_source": {"url": HTTP, **AWS},
              "mysql_cdc_source": {"port": "PORT"}, "kafka_sink": {"timeout": "1s"}, "kafka_source": {"timeout": "1s", "topics": ["t"]}}
 # What makes a plugin use a secret setting. Settings that the plugin lacks are left out.

@@ -3,6 +3,8 @@
 //   client URL request SUBJECT BODY
 //   client URL publish SUBJECT ID_PREFIX    one message per input line, each with a message ID
 //   client URL consume STREAM COUNT         prints and acknowledges the first COUNT messages
+//   client URL send SUBJECT HEADER          one core message per input line, with HEADER as the value of its header Origin
+//   client URL listen SUBJECT COUNT         prints an empty line once it has subscribed, and then COUNT core messages
 #include <nats/nats.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -57,6 +59,34 @@ static void consume(jsCtx* js, const char* stream, int count) {
   }
 }
 
+static void send_lines(natsConnection* connection, const char* subject, const char* origin) {
+  char* line = NULL;
+  size_t capacity = 0;
+  for (ssize_t size; (size = getline(&line, &capacity, stdin)) > 0;) {
+    natsMsg* message = NULL;
+    check(natsMsg_Create(&message, subject, NULL, line, (int)size - 1));
+    check(natsMsgHeader_Set(message, "Origin", origin));
+    check(natsConnection_PublishMsg(connection, message));
+    natsMsg_Destroy(message);
+  }
+  check(natsConnection_FlushTimeout(connection, kTimeoutMs));
+}
+
+static void listen_to(natsConnection* connection, const char* subject, int count) {
+  natsSubscription* subscription = NULL;
+  check(natsConnection_SubscribeSync(&subscription, connection, subject));
+  check(natsConnection_FlushTimeout(connection, kTimeoutMs));
+  puts("");
+  fflush(stdout);
+  for (natsMsg* message = NULL; count > 0; --count, natsMsg_Destroy(message)) {
+    check(natsSubscription_NextMsg(&message, subscription, kTimeoutMs));
+    const char* origin = "-";
+    natsMsgHeader_Get(message, "Origin", &origin);
+    printf("%s %s %s ", natsMsg_GetSubject(message), natsMsg_GetReply(message) ? "request" : "message", origin ? origin : "-");
+    print(message);
+  }
+}
+
 int main(int argc, char** argv) {
   if (argc != 5) return 2;
   natsOptions* connect = NULL;
@@ -73,6 +103,10 @@ int main(int argc, char** argv) {
     publish(js, argv[3], argv[4]);
   } else if (strcmp(argv[2], "consume") == 0) {
     consume(js, argv[3], atoi(argv[4]));
+  } else if (strcmp(argv[2], "send") == 0) {
+    send_lines(connection, argv[3], argv[4]);
+  } else if (strcmp(argv[2], "listen") == 0) {
+    listen_to(connection, argv[3], atoi(argv[4]));
   } else {
     natsMsg* response = NULL;
     check(natsConnection_RequestString(&response, connection, argv[3], argv[4], kTimeoutMs));

@@ -28,6 +28,7 @@ TEST(Offline, MistakesNameTheirKey) {
   EXPECT_EQ(rejected_key<nats::SinkSettings>(R"("subject":"a..{key}")"), "/subject");
   EXPECT_EQ(rejected_key<nats::SinkSettings>(R"("credentials":"user.creds")"), "/credentials");
   EXPECT_EQ(rejected_key<nats::SourceSettings>(R"("stream":"a b")"), "/stream");
+  EXPECT_EQ(rejected_key<nats::SourceSettings>(R"("subject":"")"), "/stream");
 }
 
 TEST(Offline, Addresses) {

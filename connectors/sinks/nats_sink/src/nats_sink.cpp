@@ -31,7 +31,9 @@ bool is_reserved(std::string_view subject) {
 }  // namespace
 
 void SinkSettings::bind(Binding<SinkSettings>& b) {
-  b.optional("subject", &SinkSettings::subject, "{stream}.{topic}", "Name template of the subject. A JetStream stream must capture it.");
+  b.optional("subject", &SinkSettings::subject, "{stream}.{topic}", "Name template of the subject.");
+  b.optional("jetstream", &SinkSettings::jetstream, true,
+             "Wait for a stream to store each message. With `false`, only the current subscribers get it.");
   b.optional("allow_separators", &SinkSettings::allow_separators, false, "Allow `.` in a key, header or field that `subject` uses.");
   b.optional("forward_headers", &SinkSettings::headers, true, "Send the record's headers, except those that start with `Nats-`.");
   b.alias("headers", "forward_headers");
@@ -49,7 +51,7 @@ void SinkSettings::validate() const {
 void NatsSink::connect() {
   last_confirmed_ = 0;
   early_responses_.clear();
-  client_.emplace(settings_, context());
+  client_.emplace(settings_, context(), settings_.jetstream ? Client::Inbox::kWith : Client::Inbox::kWithout);
 }
 
 void NatsSink::send(const Batch& batch, const Record& record) {
@@ -63,7 +65,12 @@ void NatsSink::send(const Batch& batch, const Record& record) {
     throw RecordError("nats.record_rejected", "the message has " + std::to_string(bytes) + " bytes, and the server's max_payload is " +
                                                   std::to_string(client_->max_payload()));
   }
-  client_->request(subject_, record.payload_or_empty(), headers_);
+  if (settings_.jetstream) {
+    client_->request(subject_, record.payload_or_empty(), headers_);
+  } else {
+    client_->publish(subject_, record.payload_or_empty(), headers_);
+    needs_ping_ = true;
+  }
 }
 
 void NatsSink::encode_headers(const Batch& batch, const Record& record) {
@@ -93,6 +100,11 @@ JsonValue NatsSink::next_response() {
 }
 
 void NatsSink::confirm(const Batch& batch, const Record& record) {
+  if (!settings_.jetstream) {
+    if (std::exchange(needs_ping_, false)) client_->ping();
+    while (client_->receive_until_pong()) continue;
+    return;
+  }
   const JsonValue response = next_response();
   const JsonValue error = response["error"];
   const bool acknowledged = !error.exists() && response["stream"].exists() && response["seq"].exists();
@@ -105,7 +117,7 @@ void NatsSink::confirm(const Batch& batch, const Record& record) {
   }
   if (!error.exists()) {
     throw ConnectorError("nats.no_stream", "no JetStream stream acknowledged subject " + subject_,
-                         {.hint = "create a stream that captures this subject"});
+                         {.hint = "create a stream that captures this subject, or set `jetstream = false` for core NATS"});
   }
   const std::string message = "JetStream rejected a message for " + subject_ + ": " + std::string(error["description"].text());
   const std::int64_t code = error["err_code"].as_int64().value_or(0);

@@ -16,6 +16,7 @@ namespace sluice::nats {
 
 struct SinkSettings : ClientSettings {
   std::string subject{};
+  bool jetstream = true;
   bool allow_separators = false;
   bool headers = true;
   std::string key_header{};
@@ -24,7 +25,8 @@ struct SinkSettings : ClientSettings {
   void validate() const;
 };
 
-// Publishes to JetStream with a stable message ID. A record is delivered once a stream acknowledges it.
+// Publishes to JetStream with a stable message ID. A record is delivered once a stream acknowledges it, or without JetStream,
+// once the server has answered a later ping.
 //
 // The header Nats-Msg-Id holds the connector's name and the record's cluster, topic, partition and offset. A record's own headers that
 // start with Nats- are dropped, because the server executes them.
@@ -32,7 +34,7 @@ class NatsSink final : public PipelinedSink {
  public:
   using Config = SinkSettings;
   static constexpr Descriptor kDescriptor{
-      .id = "nats_sink", .summary = "Publishes records to NATS JetStream.", .parallel = true, .bulk = true};
+      .id = "nats_sink", .summary = "Publishes records to NATS, with or without JetStream.", .parallel = true, .bulk = true};
 
   NatsSink(Config settings, Context& context) : PipelinedSink(context, settings.connect.policy()), settings_(std::move(settings)) {}
 
@@ -50,6 +52,7 @@ class NatsSink final : public PipelinedSink {
   std::optional<Client> client_;
   std::uint64_t last_confirmed_ = 0;                      // a request ID
   std::map<std::uint64_t, std::string> early_responses_;  // different streams respond in any order
+  bool needs_ping_ = false;
   std::string subject_;
   std::string headers_;
 };

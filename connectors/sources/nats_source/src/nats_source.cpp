@@ -31,7 +31,8 @@ void validate_name(const char* pointer, const std::string& name) {
 }  // namespace
 
 void SourceSettings::bind(Binding<SourceSettings>& b) {
-  b.required("stream", &SourceSettings::stream, {.min = 1, .max = 255}, "JetStream stream. It must exist.");
+  b.optional("stream", &SourceSettings::stream, "", {.max = 255},
+             "JetStream stream, which must exist. Empty subscribes to `subject` in core NATS.");
   b.optional("consumer", &SourceSettings::consumer, "", {.max = 255}, "Durable consumer. Empty uses `sluice-` and the connector key.");
   b.optional("subject", &SourceSettings::subject, "", "Subject filter, with the wildcards `*` and `>`. Empty reads the whole stream.");
   b.optional("start_from", &SourceSettings::start, QueueStart::kEarliest,
@@ -48,7 +49,10 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
 void SourceSettings::validate() const {
   validate_client();
   validate_gaps();
-  validate_name("/stream", stream);
+  if (stream.empty() && subject.empty()) {
+    throw ConfigError("/stream", "the source has nothing to read", "set `stream` for JetStream, or `subject` alone for core NATS");
+  }
+  if (!stream.empty()) validate_name("/stream", stream);
   if (!consumer.empty()) validate_name("/consumer", consumer);
   if (!subject.empty() && !is_subject(subject, /*allow_wildcards=*/true)) {
     throw ConfigError("/subject", "this is not a valid subject filter", "use no spaces or empty tokens; the wildcard > must be last");
@@ -58,7 +62,12 @@ void SourceSettings::validate() const {
 NatsSource::NatsSource(Config settings, Context& context)
     : QueueSource(context, settings.connect.policy()), settings_(std::move(settings)) {
   if (settings_.consumer.empty()) settings_.consumer = "sluice-" + std::string(context.connector_key());
-  validate_name("/consumer", settings_.consumer);
+  if (!is_core()) validate_name("/consumer", settings_.consumer);
+}
+
+void NatsSource::poll(const PollRequest& request, SourceWriter& writer) {
+  draining_ = request.draining;
+  QueueSource::poll(request, writer);
 }
 
 std::string NatsSource::save() const {
@@ -112,7 +121,45 @@ void NatsSource::review_removals() {
   report(removals_.review(state));
 }
 
+// The first message also proves that the server has accepted the subscription.
+void NatsSource::subscribe() {
+  if (is_subscribed_) report_interruption("the source was paused");
+  client_.emplace(settings_, context(), Client::Inbox::kWithout);
+  client_->subscribe(settings_.subject);
+  client_->ping();
+  if (const std::optional<Frame> frame = client_->receive_until_pong()) received_.push_back(message_of(*frame));
+  is_subscribed_ = true;
+}
+
+void NatsSource::report_interruption(std::string_view reason) {
+  is_subscribed_ = false;
+  interruptions_.add("the subscription to " + settings_.subject + " was interrupted, so messages may be lost: " + std::string(reason));
+}
+
+// A drain reads only once, so it takes every message that the server has accepted.
+void NatsSource::read_subscription(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
+  const std::size_t before = out.size();
+  std::ranges::move(std::exchange(received_, {}), std::back_inserter(out));
+  try {
+    while (!draining_ && out.size() - before < count) {
+      const std::optional<Frame> frame = client_->try_receive(out.size() == before ? wait : Duration(0));
+      if (!frame) break;
+      out.push_back(message_of(*frame));
+    }
+    if (draining_) client_->unsubscribe();
+    if (draining_ || (out.size() == before && context().monotonic_ns() >= ping_due_ns_)) {
+      client_->ping();
+      while (const std::optional<Frame> frame = client_->receive_until_pong()) out.push_back(message_of(*frame));
+      ping_due_ns_ = net::deadline_after(context(), settings_.timeout / 2);
+    }
+  } catch (const ConnectorError& error) {
+    report_interruption(error.what());
+    throw;
+  }
+}
+
 void NatsSource::connect() {
+  if (is_core()) return subscribe();
   context().set_finished(false);
   review_due_ns_ = 0;
   received_.clear();
@@ -176,7 +223,8 @@ void NatsSource::check_consumer(JsonValue config) const {
 }
 
 void NatsSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMessage>& out) {
-  if (context().monotonic_ns() < first_pull_ns_) return;
+  if (is_core()) return read_subscription(count, wait, out);
+  if (draining_ || context().monotonic_ns() < first_pull_ns_) return;
   review_removals();
   if (received_.empty()) pull(std::min<std::uint64_t>(count, pull_count_max_), std::max(wait, kPullWaitMin));
   if (context().is_one_off()) context().set_finished(out.empty() && received_.empty() && has_consumed_all());
@@ -218,6 +266,7 @@ void NatsSource::pull(std::size_t count, Duration wait) {
 
 // Only the last acknowledgement asks for a response. The server processes them in order.
 void NatsSource::acknowledge(std::span<const QueueMessage> messages) {
+  if (is_core()) return;
   for (const QueueMessage& message : messages.first(messages.size() - 1)) client_->publish(message.receipt, "+ACK");
   call(messages.back().receipt, "+ACK");
 }
@@ -233,19 +282,24 @@ std::string_view NatsSource::call(std::string_view subject, std::string_view bod
   }
 }
 
-bool NatsSource::keep_if_delivery(const Frame& frame) {
-  const std::optional<Delivery> delivery = parse_delivery(frame.reply);
-  if (!delivery) return false;
+QueueMessage NatsSource::message_of(const Frame& frame) const {
   QueueMessage message{.key = std::string(frame.subject),
                        .payload = std::string(frame.body),
                        .headers = parse_headers(frame.headers),
-                       .timestamp_us = delivery->timestamp_us,
                        .format = settings_.format,
                        .receipt = std::string(frame.reply)};
   for (const auto& [name, value] : message.headers) {
     if (!name.empty() && name == settings_.key_header) message.key = value;
   }
   message.headers.emplace_back("nats.subject", frame.subject);
+  return message;
+}
+
+bool NatsSource::keep_if_delivery(const Frame& frame) {
+  const std::optional<Delivery> delivery = parse_delivery(frame.reply);
+  if (!delivery) return false;
+  QueueMessage message = message_of(frame);
+  message.timestamp_us = delivery->timestamp_us;
   message.headers.emplace_back("nats.sequence", std::to_string(delivery->sequence));
   received_.push_back(std::move(message));
   sequences_.push_back(delivery->sequence);
