@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(syslog_source DEPS fmt::fmt Boost::headers OpenSSL::SSL OpenSSL::Crypto)
+sluice_connector(syslog_source DEPS sluice_listeners)

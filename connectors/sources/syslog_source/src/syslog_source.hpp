@@ -1,17 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <deque>
-#include <optional>
+#include <string>
 
 #include <sluice/plugin.hpp>
 
-#include "listener.hpp"
+#include "connectors/lib/listeners/listener.hpp"
+#include "framer.hpp"
+#include "settings.hpp"
 
 namespace sluice::syslog_source {
 
-// Keeps each message until the log acknowledges it. PushSource does not fit, because a syslog sender cannot be asked to send again.
-class SyslogSource final : public Source {
+// A frame is one message.
+class SyslogSource final : public listeners::Listener {
  public:
   using Config = Settings;
   static constexpr Descriptor kDescriptor{.id = "syslog_source",
@@ -21,27 +22,19 @@ class SyslogSource final : public Source {
                                           .drains = true,
                                           .records = {.kind = RecordKind::kObjects}};
 
-  SyslogSource(Config settings, Context& context) : settings_(std::move(settings)), context_(context) {}
+  SyslogSource(const Config& settings, Context& context);
 
-  void open(std::optional<std::string_view> state) override;
   void poll(const PollRequest& request, SourceWriter& writer) override;
-  void on_result(std::uint64_t batch_id, BatchResult result) override;
-  void close() override;
 
  private:
-  // Converts the message to UTF-8 if it can, and returns its format.
-  [[nodiscard]] Format decode(Message& message) const;
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+  // Converts the text to UTF-8 if it can, and returns its format. The text may then refer to `converted_`.
+  [[nodiscard]] Format decode(std::string_view& text, bool truncated);
 
-  const Settings settings_;
-  Context& context_;
-  Inbox inbox_{context_, settings_.queue_bytes.bytes};
-  GapReport gaps_{context_, settings_, "syslog.dropped",
-                  "for UDP, raise net.core.rmem_max and queue_bytes; for a stop, check shutdown_deadline and the lag"};
-  bool has_state_ = false;
-  std::deque<Received> pending_;
-  std::size_t emitted_ = 0;  // the prefix of `pending_` that is in flight
-  std::deque<std::uint32_t> batch_sizes_;
-  std::optional<Listener> listener_;
+  const std::string fallback_encoding_;
+  const Size max_message_bytes_;
+  std::string converted_;
+  std::string too_long_from_;  // the sender of this poll's last message that exceeded the limit
 };
 
 }  // namespace sluice::syslog_source
