@@ -76,7 +76,8 @@ def main() -> None:
     for system in options.systems:
         with serve(system, options.build) as cases:
             for case in cases:
-                print(measure(case(), options.scale), flush=True)
+                if hasattr(case, "bulk_client"):
+                    print(measure(case(), options.scale), flush=True)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ function(sluice_matrix_test name file)
 endfunction()
 
 sluice_matrix_test(Matrix.local matrix_test.py local Coverage)
-foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka meilisearch mongodb mysql opensearch otlp parquet postgres queues s3 sqlite)
+foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka listeners meilisearch mongodb mysql opensearch otlp parquet postgres queues s3 sqlite)
   sluice_matrix_test(Matrix.${group} matrix_test.py ${group})
 endforeach()
 

@@ -41,6 +41,7 @@ GROUPS = {
     "queues": [*((origin, to.Postgres) for origin in (of.Mqtt, of.Nats, of.Redis, of.Syslog)),
                *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
     "amqp": [(of.Amqp, to.Postgres), (of.Csv, to.Amqp)],
+    "listeners": [(origin, to.Postgres) for origin in (of.Beats, of.Forward, of.Lines)],
     "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null), (of.Csv, to.Loki)],
     "otlp": [(otlp.OtlpSdk, otlp.PostgresLogs), (of.Csv, otlp.Otlp)],
     "delta": [(of.Csv, to.Delta)],

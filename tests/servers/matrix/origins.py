@@ -7,6 +7,7 @@ import functools
 import importlib
 import io
 import json
+import socket
 import sqlite3
 import sys
 import time
@@ -269,6 +270,29 @@ class Syslog(Webhook):
 
     def row(self, stored):
         return json.loads(stored["message"])
+
+
+class Lines(Syslog):
+    plugin = "lines"
+    row = Origin.row
+
+    def add(self, rows):
+        with socket.create_connection(("127.0.0.1", self.port)) as connection:
+            connection.sendall(ndjson(rows).encode())
+
+
+class Beats(Lines):
+    plugin = "beats"
+
+    def add(self, rows):
+        importlib.import_module("tests.servers.listeners.clients").send_beats(self.port, rows)
+
+
+class Forward(Lines):
+    plugin = "forward"
+
+    def add(self, rows):
+        importlib.import_module("tests.servers.listeners.clients").send_fluent(self.port, "test", [(time.time(), row) for row in rows])
 
 
 class Kafka(Origin):

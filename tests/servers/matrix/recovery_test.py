@@ -23,7 +23,7 @@ from tests.support.waiting import wait_for
 
 LOAD_ROWS, LATER_ROWS = 2000, 500
 WITHOUT_SERVER = {"airbyte_source", "file_source", "random_source", "singer_source", "sqlite_sink", "sqlite_source", "syslog_source", "webhook_source",
-                  "file_sink", "null_sink", "stdout_sink", "otlp_source"}
+                  "beats_source", "forward_source", "lines_source", "file_sink", "null_sink", "stdout_sink", "otlp_source"}
 
 
 class Row(NamedTuple):

@@ -109,6 +109,18 @@ class Syslog(Appending, of.Syslog):
     view = from_json("message::jsonb")
 
 
+class Lines(Appending, of.Lines):
+    pass
+
+
+class Beats(Appending, of.Beats):
+    pass
+
+
+class Forward(Appending, of.Forward):
+    pass
+
+
 class Redis(Appending, of.Redis):
     """An entry's fields are text."""
 

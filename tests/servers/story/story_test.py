@@ -52,6 +52,7 @@ GROUPS = {
     "queues": [*sink(to.Mqtt), *sink(to.Nats), *sink(to.Redis), *source(of.Mqtt, to.Mqtt), *source(of.Nats, to.Nats), *source(of.Redis, to.Redis),
                *source(of.Syslog)],
     "amqp": [*sink(to.Amqp), *source(of.Amqp, to.Amqp)],
+    "listeners": [*source(of.Beats), *source(of.Forward), *source(of.Lines)],
     "local": [*sink(to.File), *sink(to.Stdout)],
     "loki": sink(to.Loki),
     "otlp": [*sink(to.Otlp), *source(of.OtlpSdk, to.Otlp)],

@@ -13,7 +13,7 @@ from tests.support.command_line import BUILD, main
 ROOT = Path(__file__).resolve().parents[3]
 # Every other connector is a network client, so a new connector gets the checks by default.
 LOCAL = {"airbyte_source", "file_sink", "file_source", "null_sink", "random_source", "singer_source", "sqlite_sink", "sqlite_source", "stdout_sink"}
-LISTENERS = {"otlp_source", "syslog_source", "webhook_source"}
+LISTENERS = {"beats_source", "forward_source", "lines_source", "otlp_source", "syslog_source", "webhook_source"}
 OLD_KEYS = {
     "ca_file": "tls.ca_file", "cert_file": "tls.cert_file", "key_file": "tls.key_file", "key_password": "tls.key_password",
     "user": "username", "sasl.username": "username", "sasl.password": "password", "bearer_token": "token",

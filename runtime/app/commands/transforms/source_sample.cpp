@@ -69,6 +69,8 @@ Result<SourceSample> SourceSample::create(const config::DaemonConfig& daemon, co
     reader.resolved_plugin = {};
     const std::string format = changes::text_of(out.settings_["format"]);
     out.files_ = std::make_unique<SampleFileReader>(daemon, reader, object_reader_settings(written, format));
+  } else if (changes::field_of(config::object_at(defaults, "event"), "extend_objects") == "logs") {
+    out.settings_["format"] = "text";  // only a text counts as a log's line
   }
   return out;
 }
@@ -88,7 +90,7 @@ Result<SampleRecords> SourceSample::from_file(const SampleFile& sample, std::siz
 std::uint16_t SourceSample::format_of(std::string_view payload) const {
   const std::string setting = settings_.contains("format") ? changes::text_of(settings_.at("format")) : "";
   if (setting == "raw" || !is_utf8(payload)) return SLUICE_FORMAT_RAW;
-  if (setting == "text" || id_ == "syslog_source") return SLUICE_FORMAT_TEXT;
+  if (setting == "text") return SLUICE_FORMAT_TEXT;
   return setting == "json" || changes::parse_document(payload) ? SLUICE_FORMAT_JSON : SLUICE_FORMAT_TEXT;
 }
 

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/json_document.hpp>
+#include <sluice/plugin.hpp>
+
+#include "connectors/lib/listeners/listener.hpp"
+
+namespace sluice::beats_source {
+
+struct Settings : listeners::Settings {
+  Size max_message_bytes{};
+
+  static void bind(Binding<Settings>& b);
+  void validate() const { validate_listener(); }
+};
+
+class BeatsSource final : public listeners::Listener {
+ public:
+  using Config = Settings;
+  static constexpr Descriptor kDescriptor{.id = "beats_source",
+                                          .summary = "Receives events from Filebeat and other Beats, as Logstash does.",
+                                          .max_batches_in_flight = 2,
+                                          .node_local = true,
+                                          .records = {.kind = RecordKind::kObjects}};
+
+  BeatsSource(const Config& settings, Context& context);
+
+ private:
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+
+  JsonDocument document_;
+};
+
+}  // namespace sluice::beats_source

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "entry.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <cmath>
+
+#include <sluice/base64.hpp>
+#include <sluice/json_writer.hpp>
+#include <sluice/time/rfc3339.hpp>
+#include <sluice/utf8.hpp>
+
+#include "msgpack.hpp"
+
+namespace sluice::forward_source {
+namespace {
+
+using Kind = Token::Kind;
+
+constexpr std::uint64_t kYear10000 = 253'402'300'800;
+constexpr std::uint64_t kSecondNs = 1'000'000'000;
+// Fluent Bit marks the start and the end of a group of entries with the 32-bit times -1 and -2.
+constexpr std::uint64_t kGroupEnd = 0xffff'fffe;
+constexpr std::uint64_t kGroupStart = 0xffff'ffff;
+
+std::optional<std::int64_t> microseconds(std::uint64_t seconds, std::uint64_t nanoseconds) {
+  if (seconds >= kYear10000 || nanoseconds >= kSecondNs) return std::nullopt;
+  return static_cast<std::int64_t>(seconds * 1'000'000 + nanoseconds / 1000);
+}
+
+// Reads Forward's EventTime (type 0) and MessagePack's timestamp (type -1).
+std::optional<std::int64_t> extension_time(const Token& token) {
+  const std::string_view bytes = token.bytes;
+  if (token.kind != Kind::kExtension) return std::nullopt;
+  if (token.extension == 0 && bytes.size() == 8) return microseconds(big_endian(bytes.substr(0, 4)), big_endian(bytes.substr(4)));
+  if (token.extension != -1) return std::nullopt;
+  if (bytes.size() == 12) return microseconds(big_endian(bytes.substr(4)), big_endian(bytes.substr(0, 4)));
+  if (bytes.size() != 4 && bytes.size() != 8) return std::nullopt;
+  return microseconds(big_endian(bytes) & 0x3'ffff'ffffU, big_endian(bytes) >> 34U);
+}
+
+float float_of(const Token& token) {
+  return std::bit_cast<float>(static_cast<std::uint32_t>(token.number));
+}
+
+std::int64_t entry_time(const Token& token) {
+  std::optional<std::int64_t> time = extension_time(token);
+  if (time && (big_endian(token.bytes) >> 32U == kGroupStart || big_endian(token.bytes) >> 32U == kGroupEnd)) return 0;
+  if (token.kind == Kind::kNil || token.kind == Kind::kUnsigned || token.kind == Kind::kSigned) time = microseconds(token.number, 0);
+  if (token.kind == Kind::kFloat || token.kind == Kind::kDouble) {
+    const double seconds = token.kind == Kind::kFloat ? static_cast<double>(float_of(token)) : std::bit_cast<double>(token.number);
+    if (seconds >= 0 && seconds < static_cast<double>(kYear10000)) time = std::llround(seconds * 1e6);
+  }
+  if (!time) throw ValueError("the entry's time is not in seconds between the years 1970 and 9999");
+  return *time;
+}
+
+// A whole number keeps a fraction, so that its column does not become one of integers.
+template <typename Float>
+void write_float(Float value, JsonWriter& json) {
+  if (!std::isfinite(value)) {
+    json.string(std::isnan(value) ? "NaN" : (value > 0 ? "Infinity" : "-Infinity"));
+    return;
+  }
+  std::array<char, 32> digits{};
+  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
+  std::string& out = json.next_value().append(digits.data(), end);
+  if (std::all_of(digits.data(), end, [](char c) { return c == '-' || (c >= '0' && c <= '9'); })) out += ".0";
+}
+
+bool needs_base64(const Token& token) {
+  return token.kind == Kind::kBytes ? !is_utf8(token.bytes) : token.kind == Kind::kExtension && !extension_time(token);
+}
+
+void write_value(const Token& token, std::string_view& input, JsonWriter& json, std::size_t depth);
+
+void write_member(std::string_view& input, JsonWriter& json, std::size_t depth) {
+  const Token key = take_token(input);
+  std::string_view name = key.bytes;
+  std::string spelled;
+  if (key.kind == Kind::kArray || key.kind == Kind::kMap || key.kind == Kind::kExtension || needs_base64(key))
+    throw ValueError("a key is neither UTF-8 text nor a number");
+  if (key.kind != Kind::kBytes) {
+    JsonWriter scalar(spelled);
+    write_value(key, input, scalar, depth);
+    name = spelled;
+  }
+  const Token value = take_token(input);
+  if (needs_base64(value)) {
+    json.key(std::string(name) + "_base64").string(base64_encode(value.bytes));
+  } else {
+    write_value(value, input, json.key(name), depth);
+  }
+}
+
+void write_array(std::uint64_t count, std::string_view& input, JsonWriter& json, std::size_t depth) {
+  json.begin_array();
+  for (; count > 0; --count) {
+    const Token item = take_token(input);
+    if (needs_base64(item)) {
+      json.begin_object().key("value_base64").string(base64_encode(item.bytes)).end_object();
+    } else {
+      write_value(item, input, json, depth);
+    }
+  }
+  json.end_array();
+}
+
+// `token` does not need Base64. Its content follows in `input`.
+void write_value(const Token& token, std::string_view& input, JsonWriter& json, std::size_t depth) {
+  if (depth + 2 > kJsonNestingMax) throw ValueError("the record is nested too deeply");
+  switch (token.kind) {
+    case Kind::kNil:
+      json.null();
+      break;
+    case Kind::kBool:
+      json.boolean(token.number != 0);
+      break;
+    case Kind::kUnsigned:
+      json.number(token.number);
+      break;
+    case Kind::kSigned:
+      json.number(static_cast<std::int64_t>(token.number));
+      break;
+    case Kind::kFloat:
+      write_float(float_of(token), json);
+      break;
+    case Kind::kDouble:
+      write_float(std::bit_cast<double>(token.number), json);
+      break;
+    case Kind::kBytes:
+      json.string(token.bytes);
+      break;
+    case Kind::kExtension:
+      json.string(us_to_rfc3339(extension_time(token).value_or(0)));
+      break;
+    case Kind::kArray:
+      write_array(token.number, input, json, depth + 1);
+      break;
+    case Kind::kMap:
+      json.begin_object();
+      for (std::uint64_t i = 0; i < token.number; ++i) write_member(input, json, depth + 1);
+      json.end_object();
+  }
+}
+
+void write_map(std::string_view& input, std::string& out) {
+  const Token map = take_token(input);
+  if (map.kind != Kind::kMap) throw ValueError("the entry's record or metadata is not a map");
+  JsonWriter json(out, JsonWriter::Text::kUnchecked);
+  write_value(map, input, json, 0);
+}
+
+bool is_pair(const Token& token) {
+  return token.kind == Kind::kArray && token.number == 2;
+}
+
+}  // namespace
+
+void Entry::take(std::string_view& input) {
+  record.clear();
+  metadata.clear();
+  if (!is_pair(take_token(input))) throw ValueError("the entry is not an array of a time and a record");
+  const Token head = take_token(input);
+  time_us = entry_time(is_pair(head) ? take_token(input) : head);
+  if (is_pair(head)) write_map(input, metadata);
+  if (metadata == "{}") metadata.clear();
+  write_map(input, record);
+}
+
+}  // namespace sluice::forward_source

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "forward_source.hpp"
+
+#include <array>
+
+#include "forward_session.hpp"
+#include "msgpack.hpp"
+
+namespace sluice::forward_source {
+namespace {
+
+// Removes the first value, or everything if its end cannot be found.
+std::string_view take_bad_entry(std::string_view& entries) {
+  const std::string_view all = entries;
+  try {
+    return take_value(entries);
+  } catch (const ValueError&) {
+    entries = {};
+    return all;
+  }
+}
+
+}  // namespace
+
+void Settings::bind(Binding<Settings>& b) {
+  bind_address(b);
+  b.optional<std::uint16_t>("port", &Settings::port, 24'224, {1, 65'535}, "Port to listen on.");
+  b.optional("max_message_bytes", &Settings::max_message_bytes, 64 * kMiB, {1 * kKiB, 1 * kGiB},
+             "Maximum size of a request, also after decompression. A larger one closes its connection, with a warning.");
+  bind_limits(b, /*has_udp=*/false);
+  bind_connections(b);
+}
+
+ForwardSource::ForwardSource(const Config& settings, Context& context)
+    : Listener(settings,
+               {.new_session = [limit = settings.max_message_bytes.bytes] { return std::make_unique<ForwardSession>(limit); },
+                .received_help = "Forward requests read from the network."},
+               context) {}
+
+AppendResult ForwardSource::emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) {
+  const Header tag("forward.tag", frame.label);
+  const auto reject = [&](std::string_view bytes, std::string_view reason) {
+    return writer.reject({.key = frame.sender, .payload = bytes, .headers = {&tag, 1}}, reason);
+  };
+  if (frame.flags == kOtherSignal) return reject(std::exchange(rest, {}), "the request has metrics or traces; send only logs over Forward");
+  const std::string_view start = rest;
+  try {
+    entry_.take(rest);
+  } catch (const ValueError& error) {
+    rest = start;
+    return reject(take_bad_entry(rest), error.what());
+  }
+  const std::array headers{tag, Header("forward.metadata", entry_.metadata)};
+  // As a log's JSON line, the event keeps its tag beside a field of the same name.
+  return writer.append({.key = frame.sender,
+                        .payload = entry_.record,
+                        .headers = {headers.data(), entry_.metadata.empty() ? 1U : 2U},
+                        .origin_timestamp_us = entry_.time_us,
+                        .format = Format::kText});
+}
+
+}  // namespace sluice::forward_source
