@@ -73,6 +73,12 @@ void Conditions::add_unmatched(const Listing& listing, bool follows_files) {
   }
 }
 
+void Conditions::add_unread_containers(const Listing& listing, const DockerConfig& docker) {
+  for (const std::string& directory : listing.directories) {
+    if (std::optional<Condition> warning = docker.check_driver(directory)) add(*std::move(warning));
+  }
+}
+
 void Conditions::add_partial_line(const TrackedFile& file, const TailOptions& options) {
   if (file.has_abandoned_end()) {
     return add({"file.partial_line", file.path(), Severity::kError,

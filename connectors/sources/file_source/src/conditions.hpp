@@ -24,6 +24,7 @@ class Conditions {
   void add_problems(const Listing& listing);
   // `follows_files`: the source still has files open, as between the two steps of a rotation.
   void add_unmatched(const Listing& listing, bool follows_files = false);
+  void add_unread_containers(const Listing& listing, const DockerConfig& docker);
   void add_partial_line(const TrackedFile& file, const TailOptions& options);
 
   [[nodiscard]] std::vector<Condition> list() const;

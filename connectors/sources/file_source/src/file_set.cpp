@@ -103,6 +103,7 @@ void FileSet::update(const TrackedFilePtr& file) {
   const bool is_listed = listed != scan_.listing.files.end();
   const bool same_path = is_listed && listed->second.path == file->path();
   file->retry();
+  file->refresh_container();
   if (!is_listed && !scan_.listing.proves_absence_of(file->path())) {
     if (file->state() != TrackedFile::State::kReadable) remove(file, /*missing=*/true);
     return;
@@ -359,6 +360,10 @@ void FileSet::admit_all(std::vector<FoundFile>& found, Accept accept) {
 bool FileSet::admit(FoundFile& file, Accept accept, std::uint64_t new_serial) {
   if (accept == Accept::kOwnPosition && !history_.has_inode(file.status.id.inode)) return false;
   if (accept == Accept::kCopy && !(file.name.rotated && history_.has_family(file.name.family))) return false;
+  if (!options_.docker.admits(file.content.path(), file.container)) {
+    skip(file, std::nullopt);
+    return true;
+  }
   if (accept == Accept::kAny && files_.size() >= kMaxTrackedFiles) {
     scan_.conditions.add(too_many_files_condition(file.path, kMaxTrackedFiles));
     return true;
@@ -512,6 +517,7 @@ void FileSet::collect_conditions() {
   Conditions& conditions = scan_.conditions;
   conditions.add_problems(scan_.listing);
   if (options_.all == nullptr) conditions.add_unmatched(scan_.listing, /*follows_files=*/!files_.empty());
+  if (options_.all == nullptr) conditions.add_unread_containers(scan_.listing, options_.docker);
   for (const auto& [id, skipped] : skipped_) {
     if (skipped.condition) conditions.add(*skipped.condition);
   }

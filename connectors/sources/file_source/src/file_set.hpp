@@ -31,6 +31,7 @@ struct FileSetOptions {
   std::int64_t ignore_older_ns = 0;  // 0 = no limit
   bool include_metadata = true;
   bool include_timestamp = false;
+  DockerConfig docker = {};
   AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
 };
 

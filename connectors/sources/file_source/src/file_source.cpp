@@ -79,6 +79,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
 
 FileSetOptions file_set_options(const FileSourceConfig& config, const Context& context) {
   FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .compression = config.compression};
+  options.docker = config.docker;
   options.include_metadata = config.include_metadata;
   options.include_timestamp = config.include_timestamp;
   options.ignore_older_ns = static_cast<std::int64_t>(time_after_ns(0, config.ignore_older));
@@ -155,6 +156,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "The member of each top-level JSON object whose array holds the records. `.` is the object itself.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");
+  b.section("docker", &FileSourceConfig::docker, "Selects and describes the containers whose logs `paths` matches.");
   b.optional("plan_file", &FileSourceConfig::plan_file, "", "Set by `sluice copy`: a file with the layout and the columns of its input.");
   b.path("plan_file");
   b.optional("list_file", &FileSourceConfig::list_file, "", "Set by `sluice copy`: a file that lists which of the matching files to read.");
@@ -210,6 +212,7 @@ void FileSource::open(std::optional<std::string_view> state) {
   Conditions conditions;
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
+  conditions.add_unread_containers(listing, options_.docker);
   for (const auto& [id, file] : listing.files) {
     options_.tail.partition_types->observe(readers::stable_path(config_.list.get(), file.path));
     if (::faccessat(AT_FDCWD, file.path.c_str(), R_OK, AT_EACCESS) == 0 || errno == ENOENT) continue;
@@ -229,6 +232,7 @@ FileSource::Folders FileSource::find_folders() {
   Conditions conditions;
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
+  conditions.add_unread_containers(listing, options_.docker);
   if (folders.size() > SLUICE_SPLITS_MAX) {
     const auto first_unread = std::next(folders.begin(), SLUICE_SPLITS_MAX);
     conditions.add({"file.too_many_files", "", Severity::kError,

@@ -46,6 +46,7 @@ struct FileSourceConfig {
   readers::FileFormat format = readers::FileFormat::kLines;
   bool detect_format = true;
   readers::CsvOptions csv;
+  DockerConfig docker;
   std::string array_field;
   bool detect_tables = false;
   bool skip_uploads = false;

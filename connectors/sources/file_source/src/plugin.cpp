@@ -18,6 +18,9 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.deleted_unread", sluice::CodeKind::kInvalidInput,
      "A file was deleted before it was read, usually by rotation during a pause, and its unread lines are lost. Keep rotated files for "
      "longer, and run `sluice connector acknowledge`."},
+    {"file.docker_driver", sluice::CodeKind::kInvalidInput,
+     "A container is not read, because only Docker's logging driver json-file writes a file that file_source can read. Recreate it with "
+     "that driver, or add it to `docker.exclude_names`."},
     {"file.line_cut", sluice::CodeKind::kInvalidInput,
      "A line is longer than `max_line_bytes`, and only its start was read. Raise it, and run `sluice connector acknowledge`."},
     {"file.line_too_long", sluice::CodeKind::kRetry, "A line is longer than `max_line_bytes`, and `long_line` is \"stop\" or \"skip\"."},

@@ -37,6 +37,7 @@ TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const Ta
       compressed_end_(found.compressed_end),
       path_(std::move(found.path)),
       name_(found.name),
+      container_(std::move(found.container)),
       key_(fmt::format("{:x}-{:x}-{}", position.id.device, position.id.inode, position.serial)),
       status_(found.status),
       quiet_since_ns_(now.monotonic_ns),

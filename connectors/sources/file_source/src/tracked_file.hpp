@@ -8,6 +8,7 @@
 #include <string>
 
 #include "connectors/lib/readers/csv_table.hpp"
+#include "docker.hpp"
 #include "reading/file_content.hpp"
 #include "reading/record_scanner.hpp"
 #include "rotation/log_name.hpp"
@@ -37,6 +38,7 @@ struct FoundFile {
   FileContent content;
   bool matched = true;        // false if it was found only as a rotation of a matching file
   Point compressed_end = {};  // the end of a compressed file's stored bytes
+  std::optional<Container> container = {};
 };
 
 // One file that is being tailed: its position, whether it has unread data, and when its held-back data is due. Worker only.
@@ -72,6 +74,9 @@ class TrackedFile {
   void verify();
   // Calls verify if the file is open and has changed since it was read. It fails like read().
   void detect_truncation(const Now& now);
+  void refresh_container() {
+    if (container_) container_->refresh();
+  }
   void retry();
   void retire();
   // After the host has refused a part of a block, the file yields only records. Rereading it for each block would be slow.
@@ -118,6 +123,7 @@ class TrackedFile {
   [[nodiscard]] const std::string& head() const { return head_; }
   // The key of its records: the identity, not the name.
   [[nodiscard]] const std::string& key() const { return key_; }
+  [[nodiscard]] const std::optional<Container>& container() const { return container_; }
   [[nodiscard]] FileContent& content() { return content_; }
 
  private:
@@ -139,6 +145,7 @@ class TrackedFile {
   Point compressed_end_;  // the position of a finished compressed file, which a restart can verify without decompressing it
   std::string path_;
   LogName name_;
+  std::optional<Container> container_;
   std::string key_;
   std::string head_;
   std::string error_;

@@ -157,6 +157,11 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now, Un
   if (const TrackedFilePtr successor = file->successor()) undo.emplace_back(successor, successor->position().point);
   file_ = file.get();
   headers_.assign(1, Header("file.path", file->path()));
+  if (const std::optional<Container>& container = file->container()) {
+    headers_.insert(
+        headers_.end(),
+        {{"docker.name", container->name()}, {"docker.image", container->image()}, {"docker.labels", container->labels_json()}});
+  }
   const bool was_open = file->content().is_open();
   if (file->avoids_blocks()) blocks_.deactivate();
   if (blocks_.is_active()) blocks_.begin_file(envelope(), route_);
@@ -203,6 +208,7 @@ SourceRecord BatchReader::envelope() const {
 }
 
 bool BatchReader::append_record(const readers::Record& record) {
+  const std::size_t file_headers = headers_.size();
   std::string uncut_bytes;
   if (record.uncut_bytes > 0) {
     uncut_bytes = std::to_string(record.uncut_bytes);
@@ -219,7 +225,7 @@ bool BatchReader::append_record(const readers::Record& record) {
   out.format = Format::kJson;
   if (!record.json) out.format = is_utf8(record.text) ? Format::kText : Format::kRaw;
   const AppendResult result = writer_->append(out, route_);
-  while (headers_.size() > 1) headers_.pop_back();
+  while (headers_.size() > file_headers) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
   if (record.continued && !awaits_split_rest_ && files_.options().tail.is_one_off) {
     context_.set_condition({"file.partial_line", "continued", Severity::kWarning,

@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_python_test(Docker.logs logs_test.py)
