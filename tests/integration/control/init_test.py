@@ -51,7 +51,7 @@ class Init(unittest.TestCase):
         self.assertTrue(sources and sinks)
         sources.remove("random_source")  # some sinks refuse its payloads
         # Some sinks refuse change events, so they come first, and the sources of those last.
-        sinks.sort(key=lambda sink: sink not in ("influxdb_sink", "loki_sink"))
+        sinks.sort(key=lambda sink: sink not in ("influxdb_sink", "loki_sink", "otlp_sink"))
         sources.sort(key=lambda source: "cdc" in source or source == "mongodb_source")
         for number, (source, sink) in enumerate([("random", "null"), *itertools.zip_longest(sources, sinks, fillvalue="file")]):
             with self.subTest(source=source, sink=sink):
@@ -105,7 +105,7 @@ class Init(unittest.TestCase):
             self.assertEqual((job["edition"], job["source"]["plugin"]), (4, "file_source"))
 
     def test_a_job_file_names_each_server_with_a_url(self):
-        for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats":
+        for plugin in "postgres", "mysql", "kafka", "redis", "mqtt", "nats", "amqp":
             if (BUILD / f"plugins/{plugin}_sink.so").exists():
                 self.assertEqual(json.loads(self.sluice("init", plugin, "--source", plugin, "--sink", plugin, "--json"))["findings"], [])
                 job = tomllib.loads((self.root / f"{plugin}.toml").read_text())

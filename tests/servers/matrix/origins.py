@@ -7,6 +7,7 @@ import functools
 import importlib
 import io
 import json
+import socket
 import sqlite3
 import sys
 import time
@@ -271,6 +272,29 @@ class Syslog(Webhook):
         return json.loads(stored["message"])
 
 
+class Lines(Syslog):
+    plugin = "lines"
+    row = Origin.row
+
+    def add(self, rows):
+        with socket.create_connection(("127.0.0.1", self.port)) as connection:
+            connection.sendall(ndjson(rows).encode())
+
+
+class Beats(Lines):
+    plugin = "beats"
+
+    def add(self, rows):
+        importlib.import_module("tests.servers.listeners.clients").send_beats(self.port, rows)
+
+
+class Forward(Lines):
+    plugin = "forward"
+
+    def add(self, rows):
+        importlib.import_module("tests.servers.listeners.clients").send_fluent(self.port, "test", [(time.time(), row) for row in rows])
+
+
 class Kafka(Origin):
     plugin, finishes = "kafka", False
 
@@ -292,6 +316,10 @@ class Mqtt(Origin):
 
     def add(self, rows):
         self.case.send(rows)
+
+
+class Amqp(Mqtt):
+    plugin = "amqp"
 
 
 class Nats(Mqtt):
