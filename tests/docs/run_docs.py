@@ -18,7 +18,7 @@ from tests.docs import tutorial
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../.."))
 TIMEOUT_S = 600
-POSTS_OF_SUITES = ["leave-connect.md", "meilisearch-sink.md", "mirror-sink.md", "postgres-to-iceberg.md",
+POSTS_OF_SUITES = ["compose-logs.md", "leave-connect.md", "meilisearch-sink.md", "mirror-sink.md", "postgres-to-iceberg.md",
                    "rabbitmq.md"]  # slow, or in need of servers; .ci/suites.toml runs them
 
 

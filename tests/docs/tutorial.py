@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks a post of docs/tutorials/ against an installation of a build."""
+import contextlib
 import functools
 import os
 import shutil
@@ -8,6 +9,7 @@ import tempfile
 from pathlib import Path
 
 from sdk.blog import check_post
+from tests.servers.docker import compose
 from tests.support import installation, kafka_broker, python_wheels
 
 TESTS = Path(__file__).resolve().parents[1]
@@ -61,10 +63,12 @@ def server_variables(post: Path, prefix: str) -> list[str]:
 
 def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     """Returns the number of commands run and of blocks marked `not run`. Raises check_post.Failed."""
-    with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
+    with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix, contextlib.ExitStack() as servers:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
         variables = [f"CXX={compiler}"] if compiler else []
         for variables_of in kafka_variables, pip_variables, server_variables:
             variables += variables_of(Path(path), prefix)
+        if "$DOCKER_CONFIG" in Path(path).read_text():
+            variables += servers.enter_context(compose.engine())
         return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))
