@@ -26,7 +26,9 @@ MessageView::MessageView(const Message& type, std::string_view bytes) : type_(ty
 }
 
 WireField MessageView::single(const Field& field, std::string& buffer) const {
-  const bool merges = field.kind == Kind::kMessage && slots_.at(field.number).count > 1;
+  const Slot& slot = slots_.at(field.number);
+  if (std::string_view rest = bytes_.substr(slot.offset); slot.count == 1) return read_field(rest);
+  const bool merges = field.kind == Kind::kMessage && slot.count > 1;
   WireField last;
   if (merges) buffer.clear();
   each_occurrence(field, [&](const WireField& found) {

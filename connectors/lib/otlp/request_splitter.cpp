@@ -55,9 +55,11 @@ class RequestSplitter {
 
   // Returns 0 if the item has no such time.
   static std::uint64_t time_ns(const MessageView& item, std::string_view name) {
-    const auto field = std::ranges::find(item.type().fields, name, &Field::name);
     std::string unused;
-    return field == item.type().fields.end() ? 0 : item.single(*field, unused).bits;
+    for (const Field& field : item.type().fields) {
+      if (field.kind == Kind::kFixed64 && field.name == name) return item.single(field, unused).bits;
+    }
+    return 0;
   }
 
   void emit(const MessageView& item, const Group* group) {

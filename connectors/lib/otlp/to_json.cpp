@@ -2,7 +2,9 @@
 #include "to_json.hpp"
 
 #include <algorithm>
+#include <array>
 #include <bit>
+#include <charconv>
 #include <cmath>
 
 #include <sluice/base64.hpp>
@@ -28,15 +30,22 @@ void write_double(double value, JsonWriter& json) {
 
 void write_hex(std::string_view bytes, JsonWriter& json) {
   constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string hex;
-  hex.reserve(2 * bytes.size());
-  for (const unsigned char byte : bytes) hex.append(1, kDigits[byte >> 4]).append(1, kDigits[byte & 15]);
-  json.string(hex);
+  std::string& out = json.next_value();
+  std::size_t at = out.size();
+  out.append((2 * bytes.size()) + 2, '"');
+  for (const unsigned char byte : bytes) {
+    out[++at] = kDigits[byte >> 4];
+    out[++at] = kDigits[byte & 15];
+  }
 }
 
 void write_plain(Kind kind, const WireField& value, bool quotes_64_bits, JsonWriter& json) {
   const auto low = static_cast<std::uint32_t>(value.bits);
-  const auto wide = [&](auto number) { quotes_64_bits ? json.string(std::to_string(number)) : json.number(number); };
+  const auto wide = [&](auto number) {
+    std::array<char, 20> buffer{};
+    const std::string_view digits(buffer.data(), std::to_chars(buffer.data(), buffer.data() + buffer.size(), number).ptr);
+    quotes_64_bits ? json.string(digits) : json.raw(digits);
+  };
   switch (kind) {
     case Kind::kString:
       return write_text(value.bytes, json);
@@ -140,8 +149,10 @@ void write_any_value(std::string_view bytes, unsigned depth, JsonWriter& json) {
 
 void write_body(const Field& field, std::string_view bytes, JsonWriter& json) {
   const MessageView any(kAnyValue, bytes);
-  json.key(any.has(kAnyValue.fields.front()) && any.unknown().empty() ? kMessageMember : field.event_name());
-  write_any_value(bytes, 0, json);
+  const Field& text = kAnyValue.fields.front();
+  if (!any.has(text) || !any.unknown().empty()) return write_any_value(bytes, 0, json.key(field.event_name()));
+  std::string unused;
+  write_text(any.single(text, unused).bytes, json.key(kMessageMember));
 }
 
 void write_event_value(const Field& field, const WireField& value, JsonWriter& json) {

@@ -13,7 +13,7 @@ std::string_view take_bytes(std::string_view& input, std::uint64_t count) {
   return taken;
 }
 
-std::uint64_t read_varint(std::string_view& input) {
+std::uint64_t read_long_varint(std::string_view& input) {
   std::uint64_t value = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {
     const std::uint64_t byte = static_cast<unsigned char>(take_bytes(input, 1).front());
@@ -21,6 +21,12 @@ std::uint64_t read_varint(std::string_view& input) {
     if (byte < 0x80) return value;
   }
   throw_invalid("a Protobuf varint is longer than 10 bytes");
+}
+
+// Most tags and lengths have one byte.
+inline std::uint64_t read_varint(std::string_view& input) {
+  if (input.empty() || static_cast<unsigned char>(input.front()) >= 0x80) return read_long_varint(input);
+  return static_cast<unsigned char>(take_bytes(input, 1).front());
 }
 
 void write_varint(std::uint64_t value, std::string& out) {
@@ -34,8 +40,8 @@ unsigned width_of(WireType fixed) {
 
 }  // namespace
 
-void throw_invalid(const std::string& reason) {
-  throw RecordError("record.invalid_payload", reason);
+void throw_invalid(std::string_view reason) {
+  throw RecordError("record.invalid_payload", std::string(reason));
 }
 
 std::uint64_t read_scalar(WireType type, std::string_view& input) {
@@ -51,7 +57,7 @@ WireField read_field(std::string_view& input) {
   const std::uint64_t type = tag & 7;
   if (tag < 8 || tag > UINT32_MAX || (type > 2 && type != 5)) throw_invalid("a Protobuf field has an invalid tag");
   WireField field{.number = static_cast<std::uint32_t>(tag >> 3), .type = static_cast<WireType>(type)};
-  field.bits = read_scalar(field.type, input);
+  field.bits = field.type == WireType::kBytes ? read_varint(input) : read_scalar(field.type, input);
   if (field.type == WireType::kBytes) field.bytes = take_bytes(input, field.bits);
   return field;
 }

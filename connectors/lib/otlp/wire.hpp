@@ -19,7 +19,7 @@ struct WireField {
 };
 
 // Throws RecordError.
-[[noreturn]] void throw_invalid(const std::string& reason);
+[[noreturn]] void throw_invalid(std::string_view reason);
 
 // Both remove what they read from the front of `input`, and throw RecordError if it is malformed.
 [[nodiscard]] WireField read_field(std::string_view& input);

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/time/rfc3339.hpp>
 
-#include <array>
 #include <chrono>
-#include <cstdio>
+#include <cstdlib>
 
 #include <sluice/time/time_parser.hpp>
 
@@ -22,12 +21,22 @@ std::string us_to_rfc3339(std::int64_t time_us) {
   const auto day = std::chrono::floor<days>(point);
   const std::chrono::year_month_day date{day};
   const std::chrono::hh_mm_ss clock{point - day};
-  std::array<char, 96> text{};
-  const int size = std::snprintf(text.data(), text.size(), "%04d-%02u-%02uT%02d:%02d:%02d.%06dZ", static_cast<int>(date.year()),
-                                 static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
-                                 static_cast<int>(clock.hours().count()), static_cast<int>(clock.minutes().count()),
-                                 static_cast<int>(clock.seconds().count()), static_cast<int>(clock.subseconds().count()));
-  return {text.data(), static_cast<std::size_t>(size)};
+  // Sources call this for each record, and snprintf is slow.
+  std::string text = "0000-00-00T00:00:00.000000Z";
+  const auto put = [&](std::size_t end, std::int64_t number) {
+    for (; number > 0; number /= 10) text[--end] = static_cast<char>('0' + (number % 10));
+  };
+  put(7, static_cast<unsigned>(date.month()));
+  put(10, static_cast<unsigned>(date.day()));
+  put(13, clock.hours().count());
+  put(16, clock.minutes().count());
+  put(19, clock.seconds().count());
+  put(26, clock.subseconds().count());
+  const int year = static_cast<int>(date.year());
+  if (year < -999 || year > 9999) return std::to_string(year) + text.substr(4);
+  put(4, std::abs(year));
+  if (year < 0) text[0] = '-';
+  return text;
 }
 
 }  // namespace sluice
