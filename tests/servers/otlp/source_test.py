@@ -148,6 +148,12 @@ class Protocol(OtlpCase):
         self.expect_only_good(0)
         self.assertEqual(self.conditions(), ["otlp.rejected"])
 
+    def test_a_health_check_is_no_rejected_request(self):
+        self.start(self.source(token="hush"), self.tables())
+        with self.assertRaises(grpc.RpcError) as refused:
+            self.channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=60)
+        self.assertEqual((refused.exception.code(), self.conditions()), (StatusCode.UNIMPLEMENTED, []))
+
     def test_a_paused_source_makes_senders_retry(self):
         self.start(self.source(), self.tables())
         self.daemon.command("connector", "pause", SOURCE)

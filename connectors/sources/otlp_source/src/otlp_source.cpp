@@ -26,6 +26,7 @@ using http_server::HttpPost;
 
 // A rejected request is lost, so other senders' requests must not clear the warning at once.
 constexpr std::chrono::nanoseconds kRejectionShownFor = std::chrono::minutes(10);
+constexpr std::size_t kUsualGrowth = 4;  // from a request to its events
 
 constexpr Code kSourceCodes[] = {
     {"otlp.listen", CodeKind::kRetry, "otlp_source cannot listen: a port is in use, or `address` does not belong to this host."},
@@ -84,6 +85,7 @@ class OtlpSource final : public PushSource {
   static constexpr Descriptor kDescriptor{.id = "otlp_source",
                                           .summary = "Receives OpenTelemetry logs, traces and metrics over gRPC and HTTP",
                                           .node_local = true,
+                                          .can_wait = true,
                                           .records = {.kind = RecordKind::kObjects}};
 
   OtlpSource(const Config& config, Context& context)
@@ -120,6 +122,8 @@ class OtlpSource final : public PushSource {
 
   // The functions below run on the listeners' threads.
   [[nodiscard]] HttpAnswer admit(const HttpPost& head) const {
+    // gRPC's health checks and reflection carry no telemetry, so they must not raise the warning.
+    if (head.path.starts_with("/grpc.")) return {405, "only OTLP's Export methods are served"};
     if (!config_.token.empty()) {
       const auto given = head.values_of("Authorization");
       if (given.size() != 1 || !http_server::is_same_secret(given.front(), fmt::format("Bearer {}", config_.token.reveal())))
@@ -141,7 +145,9 @@ class OtlpSource final : public PushSource {
       records.push_back({.headers = headers, .origin_timestamp_us = time_us, .format = Format::kJson, .topic = signal.name});
     };
     try {
-      otlp::split_request(signal, decode_export(std::move(post), config_.max_body.bytes), context_.wall_us(), add);
+      const std::string request = decode_export(std::move(post), config_.max_body.bytes);
+      events.reserve(request.size() * kUsualGrowth);
+      otlp::split_request(signal, request, context_.wall_us(), add);
     } catch (const RecordError& error) {
       return answer({400, error.what()});
     } catch (const GzipError& error) {
