@@ -10,7 +10,7 @@ from google.rpc import error_details_pb2, status_pb2
 from grpc import StatusCode
 
 from tests.servers.otlp.ends import Otlp
-from tests.servers.otlp.fixture import PROTOCOLS, SINK, OtlpCase
+from tests.servers.otlp.fixture import PROTOCOLS, SINK, SOURCE, OtlpCase
 from tests.servers.otlp.messages import SIGNALS, fill, items, log_records, log_request, plain
 from tests.servers.otlp.receiver import Refusal
 from tests.support.certificates import Certificates
@@ -55,7 +55,7 @@ class ForEachProtocol:
         self.assertEqual(self.conditions(), [])
 
     def test_a_rejected_record_is_a_dead_letter_and_an_outage_is_retried(self):
-        outages = [Refusal(503, StatusCode.UNAVAILABLE), Refusal(429, StatusCode.RESOURCE_EXHAUSTED)]
+        outages = [Refusal(503, StatusCode.UNAVAILABLE), Refusal(429, StatusCode.RESOURCE_EXHAUSTED), Refusal(500, StatusCode.INTERNAL)]
 
         def judge(_signal, request, _headers):
             if bodies([request]) and outages:
@@ -79,6 +79,36 @@ class ForEachProtocol:
         self.wait_until_handled(3)
         [letter] = self.dead_letters()
         self.assertIn("too old", letter)
+
+    def test_a_signal_that_the_server_lacks_waits_without_holding_back_the_others(self):
+        missing, refused = {"spans"}, threading.Event()
+
+        def judge(signal, _request, _headers):
+            if signal in missing:
+                refused.set()
+                raise Refusal(404, StatusCode.UNIMPLEMENTED)
+
+        self.relay(judge)
+        self.export("grpc", SIGNALS["spans"].request(resource_spans=[{"scope_spans": [{"spans": [{"name": "pay"}]}]}]), "spans")
+        wait_for(refused.is_set, "the refusal")
+        self.export("grpc", log_request("a"))
+        self.wait_for_delivery(1)
+        self.assertNotIn("backing off on all partitions", self.daemon.log())
+        self.assertIn("drop it with a filter", self.daemon.command("why", "otel"))
+        missing.clear()
+        self.wait_for_delivery(2)
+        self.assertEqual(len(self.receiver.requests["spans"]), 1)
+
+    def test_a_token_for_one_signal_is_enough(self):
+        def judge(signal, _request, _headers):
+            if signal != "metrics":
+                raise Refusal(401, StatusCode.UNAUTHENTICATED) if signal == "logs" else Refusal(403, StatusCode.PERMISSION_DENIED)
+
+        self.relay(judge)
+        metric = {"name": "load", "gauge": {"data_points": [{"as_int": 1}]}}
+        self.export("grpc", SIGNALS["metrics"].request(resource_metrics=[{"scope_metrics": [{"metrics": [metric]}]}]), "metrics")
+        self.wait_for_delivery(1)
+        self.assertEqual(self.conditions(), [])
 
     def test_doctor_finds_a_wrong_token_and_accepts_a_server_for_traces_alone(self):
         def judge(signal, _request, headers):
@@ -161,6 +191,41 @@ class Grpc(ForEachProtocol, OtlpCase):
         [record] = log_records(self.receiver.requests["logs"])
         self.assertEqual((plain(record.body), repr(plain(record.attributes))), ("keep", "{'ratio': 1.0, 'region': 'eu'}"))
         self.assertEqual(self.sql("SELECT message, region FROM logs"), [("keep", "eu")])
+
+    def test_a_sources_dead_letter_may_follow_a_newer_record_with_its_key(self):
+        sink, key = self.otlp_sink("grpc"), {"type": "set_key", "field": "otlp_signal"}
+        self.start(self.source(transforms=[{"type": "cast", "fields": {"message": "integer"}}, key]), sink)
+        for body in "old", "2":
+            self.export("grpc", log_request(body))
+        self.wait_for_delivery(1)
+        self.daemon.deploy("otel", "edition = 4\n" + self.source(transforms=[key]) + sink)
+        self.daemon.command("reload")
+        self.daemon.command("dlq", "retry", SOURCE)
+        wait_for(lambda: bodies(self.receiver.requests["logs"]) == [2, "old"], "the retried record")
+
+    def test_a_full_backlog_makes_senders_retry_and_loses_nothing_acknowledged(self):
+        chance, acknowledged, is_up = random.Random(choose_seed()), [], threading.Event()
+
+        def judge(*_):
+            if not is_up.is_set():
+                raise Refusal(503, StatusCode.UNAVAILABLE)
+
+        def send():
+            body = chance.randbytes(100_000).hex()
+            status = self.call(log_request(body).SerializeToString())
+            if status == StatusCode.OK:
+                acknowledged.append(body)
+            return status
+
+        sink = self.otlp_sink("grpc", restart={"max_delay": "1s"})
+        self.receiver.judge = judge
+        self.start('topic = { segment_bytes = "1MiB", retention.hard_bytes = "2MiB" }\n', self.source(), sink)
+        wait_for(lambda: send() == StatusCode.UNAVAILABLE or len(acknowledged) > 100, "back pressure")
+        self.assertEqual(self.post(log_request("refused").SerializeToString())[0], 503)
+        wait_for(lambda: "pipeline.sink_behind" in self.conditions(SOURCE), "the reason")
+        is_up.set()
+        wait_for(lambda: send() == StatusCode.OK, "the source to resume", interval=0.2)
+        wait_for(lambda: set(bodies(self.receiver.requests["logs"])) >= set(acknowledged), "every acknowledged record", interval=0.2)
 
     # github.com/open-telemetry/opentelemetry-collector/issues/6046
     def test_a_request_above_the_servers_limit_is_split(self):

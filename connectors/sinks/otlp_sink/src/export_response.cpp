@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <sluice/base64.hpp>
+#include <sluice/gzip.hpp>
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/otlp/from_json.hpp"
@@ -19,6 +20,7 @@ using otlp::GrpcStatus;
 using otlp::last_field;
 
 constexpr std::size_t kServerTextMax = 500;
+constexpr std::size_t kInflatedResponseMax = 4 << 20;
 // RESOURCE_EXHAUSTED means either a size limit or a quota. No size limit is this low.
 constexpr std::size_t kSmallRequestBytes = 4096;
 constexpr const char* kProtocolHint = "check `url` and `protocol`; port 4317 usually needs `protocol = \"grpc\"`, and port 4318 HTTP";
@@ -37,7 +39,15 @@ PartialSuccess partial_success_in(const Decode& decode) {
     return {.rejected = static_cast<std::int64_t>(last_field(partial, 1).bits), .message = server_text(last_field(partial, 2).bytes)};
   } catch (const RecordError&) {
     return {};
+  } catch (const GzipError&) {
+    return {};
   }
+}
+
+// Go's gRPC servers compress a response like its request, whatever the client accepts.
+std::string response_message_of(const HttpResult& result) {
+  const otlp::GrpcMessage message = otlp::read_grpc_message(result.body);
+  return message.is_compressed ? gzip_decompress(message.bytes, kInflatedResponseMax) : std::string(message.bytes);
 }
 
 // The message of the google.rpc.Status that a failure has as its body.
@@ -104,7 +114,8 @@ void require_response_message(const HttpResult& result) {
   if (result.body.size() < otlp::kGrpcPrefixBytes) throw AmbiguousError("otlp.grpc_status", "the gRPC call ended without a status");
 }
 
-// The HTTP status with the same consequence for the records.
+// The HTTP status with the same consequence for the records. OTLP lets a sender drop a request after INTERNAL and the like, but a server
+// also sends those during an outage.
 int http_status_for(GrpcStatus status, bool may_be_too_large) {
   if (status == GrpcStatus::kInvalidArgument) return 400;
   if (status == GrpcStatus::kUnauthenticated) return 401;
@@ -134,7 +145,7 @@ PartialSuccess read_grpc_response(const HttpResult& result, std::size_t request_
   const std::string text = result.header("grpc-status");
   std::uint8_t code = 0;
   if (std::from_chars(text.data(), text.data() + text.size(), code).ec != std::errc()) require_response_message(result);
-  if (code == 0) return partial_success_in([&] { return std::string(otlp::read_grpc_message(result.body).bytes); });
+  if (code == 0) return partial_success_in([&] { return response_message_of(result); });
   const std::optional<Duration> delay = retry_delay_of(result);
   const int status = http_status_for(static_cast<GrpcStatus>(code), !delay && request_bytes > kSmallRequestBytes);
   const char* const hint = status == 404 ? kSignalHint : status == 401 || status == 403 ? "check `token` and `headers`" : "";

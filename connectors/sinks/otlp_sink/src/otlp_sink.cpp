@@ -77,17 +77,22 @@ class OtlpSink final : public ChunkedSink {
 
   static RetryPolicy connect_policy(const Config& config) { return config.connect.policy(); }
 
-  // An empty request needs the same permission as a real one. A server may refuse it for being empty, or take only some signals.
+  // An empty request needs the same permission as a real one. A server may refuse it for being empty. The server or the
+  // credentials may also allow only some signals.
   void connect() {
+    Outcome refusal;
     for (const otlp::Signal& signal : otlp::kSignals) {
       try {
         static_cast<void>(send(signal, {}));
         return;
       } catch (const OutcomeError& error) {
         if (error.outcome().outcome_class == OutcomeClass::kPermanent) return;
-        if (error.outcome().http_status != 404 || &signal == &otlp::kSignals.back()) throw;
+        const int status = error.outcome().http_status;
+        if (status != 401 && status != 403 && status != 404) throw;
+        if (status != 404 || refusal.http_status == 0) refusal = error.outcome();
       }
     }
+    throw OutcomeError(std::move(refusal));
   }
 
   void push(const Batch& batch, std::span<const Record> records) override {
@@ -107,7 +112,15 @@ class OtlpSink final : public ChunkedSink {
         request->add_log_record(service.text().empty() ? batch.origin_of(record).stream : service.text(), encode_log_record(record, event));
       }
     }
-    report(send(*signal, request->finish()), *signal, std::ssize(records));
+    try {
+      report(send(*signal, request->finish()), *signal, std::ssize(records));
+    } catch (const OutcomeError& error) {
+      if (error.outcome().http_status != 404) throw;
+      // A signal that the server does not take must not hold back the others.
+      Outcome refusal = error.outcome();
+      refusal.scope = OutcomeScope::kRecord;
+      throw OutcomeError(std::move(refusal));
+    }
   }
 
  private:
@@ -135,7 +148,7 @@ class OtlpSink final : public ChunkedSink {
       headers.push_back({is_grpc ? "grpc-encoding" : "Content-Encoding", "gzip"});
     }
     if (!is_grpc) return read_http_response(api_.send({.method = "POST", .url = signal.http_path, .headers = headers, .body = body}));
-    headers.insert(headers.end(), {{"te", "trailers"}, {"grpc-accept-encoding", "identity"}});
+    headers.insert(headers.end(), {{"te", "trailers"}, {"grpc-accept-encoding", "identity,gzip"}});
     body = otlp::frame_grpc_message({.bytes = body, .is_compressed = compresses_});
     return read_grpc_response(api_.send({.method = "POST", .url = signal.grpc_path, .headers = headers, .body = body, .http2 = true}),
                               size);

@@ -7,11 +7,13 @@
 #include <string>
 #include <vector>
 
+#include <sluice/gzip.hpp>
 #include <sluice/json_writer.hpp>
 #include <sluice/testing/fault_proxy.hpp>
 #include <sluice/testing/loopback_server.hpp>
 #include <sluice/testing/plugin_subject.hpp>
 
+#include "connectors/lib/otlp/grpc.hpp"
 #include "export_response.hpp"
 
 namespace {
@@ -88,6 +90,16 @@ TEST(OtlpResponse, WithoutTrailersOnlyAGrpcMessageIsASuccess) {
   result.header_lines = "content-type: text/html\r\n";
   EXPECT_THROW(static_cast<void>(sluice::otlp_sink::read_grpc_response(result, 1)), sluice::ConnectorError);
   EXPECT_THROW(static_cast<void>(sluice::otlp_sink::read_http_response(result)), sluice::ConnectorError);
+}
+
+TEST(OtlpResponse, ACompressedPartialSuccessIsRead) {
+  sluice::HttpResult result;
+  result.header_lines = "grpc-status: 0\r\n";
+  const std::string message = sluice::gzip_compress("\x0a\x07\x08\x02\x12\x03old");
+  result.body = sluice::otlp::frame_grpc_message({.bytes = message, .is_compressed = true});
+  const sluice::otlp_sink::PartialSuccess partial = sluice::otlp_sink::read_grpc_response(result, 1);
+  EXPECT_EQ(partial.rejected, 2);
+  EXPECT_EQ(partial.message, "old");
 }
 
 }  // namespace
