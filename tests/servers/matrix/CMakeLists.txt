@@ -17,7 +17,7 @@ endforeach()
 
 sluice_matrix_test(ProxyFaults.coverage recovery_test.py Coverage)
 sluice_matrix_test(RoundTrips.coverage trips_test.py Coverage)
-foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka loki meilisearch mongodb mysql opensearch otlp postgres queues s3)
+foreach(group IN ITEMS amqp clickhouse delta http iceberg kafka loki meilisearch mongodb mysql nats opensearch otlp postgres queues s3)
   sluice_matrix_test(ProxyFaults.${group} recovery_test.py ${group})
   sluice_matrix_test(RoundTrips.${group} trips_test.py ${group})
 endforeach()

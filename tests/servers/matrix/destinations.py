@@ -206,6 +206,13 @@ class Nats(Mqtt):
     plugin = "nats"
 
 
+class CoreNats(Nats):
+    """A stream is the subscriber, but the sink asks it for no acknowledgement."""
+
+    def addresses(self):
+        return super().addresses() | {"jetstream": False}
+
+
 class Redis(Mqtt):
     plugin = "redis"
 

@@ -25,6 +25,10 @@ class End:
     def section(self, table):
         return job_section(table, self.plugin + ("_source" if table == "source" else "_sink"), **self.addresses())
 
+    def reroute(self, proxy, settings):
+        """Puts the proxy between the connector and its peer, and returns the connector's settings."""
+        return proxy.reroute(settings)
+
     def directory(self, name):
         (self.daemon.root / name).mkdir()
         return self.daemon.root / name

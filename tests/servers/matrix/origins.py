@@ -326,6 +326,15 @@ class Nats(Mqtt):
     plugin = "nats"
 
 
+class CoreNats(Nats):
+    def addresses(self):
+        self.case = catalogue_case(self.plugin, "Source", self.name)
+        return self.case.connection() | {"stream": "", "subject": self.name}
+
+    def add(self, rows):
+        self.case.server.client("send", self.name, "test", stdin=ndjson(rows))
+
+
 class Redis(Mqtt):
     plugin, is_typed = "redis", False
 

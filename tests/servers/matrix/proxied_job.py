@@ -37,10 +37,11 @@ class ProxiedJob:
         return file | {"plugin_config": self.reroute(file["plugin_config"])} if file["type"] == self.side else file
 
     def reroute(self, settings):
-        return self.proxy.reroute(settings)
+        return (self.origin if self.side == "source" else self.destination).reroute(self.proxy, settings)
 
     def send(self, count):
-        rows = [{"id": len(self.sent) + n + 1, "text": "x" + self.random.randbytes(ROW_BYTES).hex()} for n in range(count)]
+        last = self.sent[-1][0] if self.sent else 0
+        rows = [{"id": last + n + 1, "text": "x" + self.random.randbytes(ROW_BYTES).hex()} for n in range(count)]
         self.sent += [(row["id"], row["text"]) for row in rows]
         self.origin.add(rows)
 

@@ -14,7 +14,7 @@ from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import KafkaServer
 from tests.servers.matrix.proxied_job import PATIENCE, ROW_BYTES, ProxiedJob, run_together
 from tests.servers.mirror_conformance.servers import shared
-from tests.servers.otlp.ends import Otlp
+from tests.servers.otlp.ends import Otlp, OtlpAgent, PostgresLogs
 from tests.support.command_line import SOURCE, main
 from tests.support.faulty_proxy import FaultyProxy
 from tests.support.ports import reserve_port
@@ -23,7 +23,7 @@ from tests.support.waiting import wait_for
 
 LOAD_ROWS, LATER_ROWS = 2000, 500
 WITHOUT_SERVER = {"airbyte_source", "file_source", "random_source", "singer_source", "sqlite_sink", "sqlite_source", "syslog_source", "webhook_source",
-                  "beats_source", "forward_source", "lines_source", "file_sink", "null_sink", "stdout_sink", "otlp_source"}
+                  "beats_source", "forward_source", "lines_source", "file_sink", "null_sink", "stdout_sink"}
 
 
 class Row(NamedTuple):
@@ -31,10 +31,11 @@ class Row(NamedTuple):
     origin: type
     destination: type
     may_repeat: bool
+    loss_code: str = ""  # of the condition that must report the rows that a protocol without acknowledgements loses
 
 
-def source(origin, may_repeat=False):
-    return Row(f"{origin.plugin}_source", origin, to.Postgres, may_repeat)
+def source(origin, may_repeat=False, loss_code=""):
+    return Row(f"{origin.plugin}_source", origin, to.Postgres, may_repeat, loss_code)
 
 
 def sink(destination, origin=of.Csv, may_repeat=False):
@@ -57,10 +58,11 @@ GROUPS = {
     "http": [source(of.Http), source(of.Influxdb, may_repeat=True), sink(to.Http, may_repeat=True), sink(to.Influxdb)],
     "queues": [*(source(origin, may_repeat=True) for origin in (of.Mqtt, of.Nats, of.Redis)),
                sink(to.Mqtt, may_repeat=True), sink(to.Nats), sink(to.Redis, may_repeat=True)],
+    "nats": [source(of.CoreNats, loss_code="nats.subscription_lost"), sink(to.CoreNats)],
     "amqp": [source(of.Amqp, may_repeat=True), sink(to.Amqp, may_repeat=True)],
     "delta": [sink(to.Delta)],
     "loki": [sink(to.Loki)],
-    "otlp": [sink(Otlp, may_repeat=True)],
+    "otlp": [Row("otlp_source", OtlpAgent, PostgresLogs, may_repeat=True), sink(Otlp, may_repeat=True)],
     "meilisearch": [sink(to.Meilisearch)],
 }
 
@@ -77,11 +79,23 @@ def under_load(job, fault):
 FAULTS = list(itertools.product((FaultyProxy.reset, FaultyProxy.stall), (idle, under_load)))
 
 
+def accept_reported_loss(job, code):
+    """Sends rows until one arrives, and then no longer expects the earlier ones that are missing."""
+    last = job.sent[-1][0]
+    wait_for(lambda: job.send(1) or job.stored()[-1][0] > last, "a row after the fault", PATIENCE, 1)
+    assert code in [condition["code"] for condition in job.daemon.status(job.keys[job.side])["conditions"]], "the loss was not reported"
+    stored = set(job.stored())
+    newest = max(stored)
+    job.sent = [row for row in job.sent if row in stored or row > newest]
+
+
 def recover(job, row, fault, moment):
     job.send(20)
     job.expect_rows(row.may_repeat)
     moment(job, fault)
     job.wait_for_fault()
+    if row.loss_code:
+        accept_reported_loss(job, row.loss_code)
     before = job.proxy.forwarded
     job.send(LATER_ROWS)
     seconds = job.expect_rows(row.may_repeat)

@@ -84,6 +84,7 @@ static void listen_to(natsConnection* connection, const char* subject, int count
     natsMsgHeader_Get(message, "Origin", &origin);
     printf("%s %s %s ", natsMsg_GetSubject(message), natsMsg_GetReply(message) ? "request" : "message", origin ? origin : "-");
     print(message);
+    fflush(stdout);
   }
 }
 

@@ -33,11 +33,16 @@ class Core:
     def server(self):
         return shared(CoreServer)
 
-    def listen(self, subject, count):
-        """Returns a function that waits for the messages."""
+    def subscribe(self, subject, count):
+        """Returns a process that prints this many messages."""
         command = [self.server.directory / "client", f"nats://sluice:{PASSWORD}@127.0.0.1:{self.server.port}", "listen", subject, str(count)]
         listener = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
         self.assertEqual(listener.stdout.readline(), "\n")
+        return listener
+
+    def listen(self, subject, count):
+        """Returns a function that waits for the messages."""
+        listener = self.subscribe(subject, count)
         return lambda: [line.rstrip("\n").split(" ", 3) for line in listener.stdout]
 
 
@@ -82,6 +87,23 @@ class Source(Core, catalogue.SourceCase):
         self.server.stop()
         self.server.start()
         self.expect_loss_and_recovery()
+
+    def test_kills_of_both_ends_keep_what_was_stored(self):
+        self.start()
+        sent = []
+        for victim in "daemon", "server", "daemon":
+            sent += rows(len(sent), 100)
+            self.send(sent[-100:])
+            self.wait(lambda: sent[-1] in self.read(), "the messages")
+            if victim == "server":
+                self.server.stop()
+                self.server.start()
+                self.expect_loss_and_recovery()
+            else:
+                self.daemon.kill()
+                self.daemon.start()
+                self.wait_until_running()
+        self.assertEqual([row for row in self.read() if row["id"] >= 0], sent)
 
     def test_a_silent_server_is_reported(self):
         self.start(timeout="2s")
@@ -141,6 +163,23 @@ class Sink(Core, catalogue.SinkCase):
         self.deliver([{"payload": "after the restart"}])
         self.assertEqual(received()[0][3], "after the restart")
         self.expect_healthy()
+
+    def test_kills_of_the_daemon_skip_no_message(self):
+        sent, seen = rows(0, 3000), set()
+        listener = self.subscribe(self.name, 10 * len(sent))
+        self.addCleanup(listener.kill)
+        self.send(sent)
+        self.connect(self.connection() | {"subject": self.name, "jetstream": False}, "rate_limit.records_per_second = 500\nbatching.max_records = 20")
+        kills = [500, 1000, 1500]
+        for line in listener.stdout:
+            seen.add(json.loads(line.split(" ", 3)[3])["id"])
+            if len(seen) == len(sent):
+                break
+            if kills and len(seen) == kills[0]:
+                del kills[0]
+                self.daemon.kill()
+                self.daemon.start()
+        self.assertEqual(len(seen), len(sent))
 
 
 if __name__ == "__main__":

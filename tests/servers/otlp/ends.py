@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """OTLP's ends in the matrix and the story. They need no package from PyPI in this process."""
 import json
+import subprocess
 
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix.ends import Destination, Origin
@@ -32,6 +33,20 @@ class OtlpSdk(Origin):
 
     def row(self, stored):
         return json.loads(stored["attributes"]) if isinstance(stored["attributes"], str) else stored["attributes"]
+
+
+class OtlpAgent(OtlpSdk):
+    """A sender that runs as long as the job, and reaches it through a proxy."""
+
+    def reroute(self, proxy, settings):
+        command = [*PYTHON, "tests.servers.otlp.agent", str(proxy.route(self.port))]
+        self.agent = subprocess.Popen(command, stdin=subprocess.PIPE, text=True)
+        self.cleanup(self.agent.communicate)
+        self.cleanup(self.agent.kill)
+        return settings
+
+    def add(self, rows):
+        print(json.dumps(rows), file=self.agent.stdin, flush=True)
 
 
 class PostgresLogs(to.Postgres):

@@ -61,6 +61,58 @@ struct Writer : Suspendable<SinkSubjectOf<NatsSink, kNoFailures | kNoRefusals>> 
 };
 SLUICE_SINK_CONFORMANCE(NatsSinkConformance, Writer);
 
+// A subject that no stream captures.
+struct TestSubject : TestBroker {
+  [[nodiscard]] std::string sink_config() const { return config(fmt::format(R"("subject":"{}","jetstream":false)", name)); }
+  // Returns once the server has processed the client's operations, with the payloads that it has sent to the client so far.
+  const std::vector<std::string>& synchronize() {
+    client.ping();
+    while (const std::optional<Frame> message = client.receive_until_pong()) payloads.emplace_back(message->body);
+    return payloads;
+  }
+
+  Client client{parse_config<SinkSettings>(sink_config()), context, Client::Inbox::kWithout};
+  std::vector<std::string> payloads;
+};
+
+// Publishes all rows to each instance, once.
+struct CoreReader : Suspendable<SourceSubjectOf<NatsSource, kNoFailures | kNoUnreadable>> {
+  std::string config() const override { return TestBroker::config(fmt::format(R"("subject":"{}")", subject.name)); }
+  std::vector<std::string> rows() override { return test_rows(); }
+  SourceDriver& make() override {
+    has_published = false;
+    return Suspendable::make();
+  }
+  void wait_for_rows() override {
+    if (std::exchange(has_published, true)) return;
+    for (const std::string& row : test_rows()) subject.client.publish(subject.name, row);
+    subject.synchronize();
+  }
+
+  TestSubject subject;
+  bool has_published = false;
+};
+
+// A subscription has no position to resume from.
+std::vector<ConformanceCase<SourceSubject>> core_cases() {
+  std::vector cases(source_cases().begin(), source_cases().end());
+  std::erase_if(cases, [](const auto& one) { return std::string_view(one.name) == "ContinuesAfterItsState"; });
+  return cases;
+}
+SLUICE_CONFORMANCE(CoreNatsSourceConformance, CoreReader, SourceSubject, std::span<const ConformanceCase<SourceSubject>>(core_cases()));
+
+struct CoreWriter : Suspendable<SinkSubjectOf<NatsSink, kNoFailures | kNoRefusals>> {
+  CoreWriter() {
+    subject.client.subscribe(subject.name);
+    subject.synchronize();
+  }
+  std::string config() const override { return subject.sink_config(); }
+  std::vector<std::string> stored() override { return subject.synchronize(); }
+
+  TestSubject subject;
+};
+SLUICE_SINK_CONFORMANCE(CoreNatsSinkConformance, CoreWriter);
+
 TEST(NatsSource, AcknowledgesOnlyWhatTheLogHas) {
   TestStream stream;
   stream.fill();

@@ -199,6 +199,10 @@ class Nats(Consumed, to.Nats):
         return objects(self.case.server.client("consume", self.name, self.case.server.count(self.name)))
 
 
+class CoreNats(Nats, to.CoreNats):
+    pass
+
+
 class Redis(Consumed, to.Redis):
     def messages(self):
         return [json.loads(entry["payload"]) for entry in self.case.entries() if "payload" in entry]

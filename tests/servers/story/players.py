@@ -105,6 +105,10 @@ class Nats(Appending, of.Nats):
     pass
 
 
+class CoreNats(Appending, of.CoreNats):
+    pass
+
+
 class Syslog(Appending, of.Syslog):
     view = from_json("message::jsonb")
 

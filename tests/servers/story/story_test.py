@@ -51,6 +51,7 @@ GROUPS = {
     "influxdb": [*sink(to.InfluxdbWithTime), *source(of.Influxdb, to.Influxdb)],
     "queues": [*sink(to.Mqtt), *sink(to.Nats), *sink(to.Redis), *source(of.Mqtt, to.Mqtt), *source(of.Nats, to.Nats), *source(of.Redis, to.Redis),
                *source(of.Syslog)],
+    "nats": [*sink(to.CoreNats), *source(of.CoreNats, to.CoreNats)],
     "amqp": [*sink(to.Amqp), *source(of.Amqp, to.Amqp)],
     "listeners": [*source(of.Beats), *source(of.Forward), *source(of.Lines)],
     "local": [*sink(to.File), *sink(to.Stdout)],
