@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Jobs collect the logs of real containers into SQLite, from Docker's files and through its fluentd driver. Usage: logs_test.py BUILD_DIR"""
 import json
+import re
+import shutil
+import signal
 import sqlite3
 import tempfile
 import unittest
@@ -87,12 +90,89 @@ class Logs(unittest.TestCase):
                                  ({"labels": [SHOP, "tier"]}, ["shop-web-1"]),
                                  ({"labels": [SHOP], "exclude_names": ["shop-sluice-*"]}, ["shop-db-1", "shop-web-1"]),
                                  ({"exclude_labels": ["tier=front", "com.docker.compose.project=sho"]}, ["shop-db-1", "shop-sluice-1"])):
-            for splits in (False, True):
-                with self.subTest(docker, split_by_folder=splits), Daemon(BUILD) as self.daemon:
-                    self.database = self.daemon.root / "logs.db"
-                    self.job(docker, split_by_folder=splits)
-                    self.drain()
-                    self.assertEqual([name for name, in self.query("SELECT container_name FROM logs ORDER BY 1")], expected)
+            with self.subTest(docker), Daemon(BUILD) as self.daemon:
+                self.database = self.daemon.root / "logs.db"
+                self.job(docker)
+                self.drain()
+                self.assertEqual([name for name, in self.query("SELECT container_name FROM logs ORDER BY 1")], expected)
+
+    def test_split_by_folder_is_refused(self):
+        self.job({"metadata": True}, split_by_folder=True)
+        self.assertIn("cannot be combined with the docker settings", self.daemon.cli("check", code=5))
+
+    def test_no_pattern_or_link_leads_to_the_environment(self):
+        self.docker.run("web", "echo up", "--env", f"PASSWORD={SECRET}")
+        [config] = self.docker.containers.glob("*/config.v2.json")
+        link, copy = self.daemon.root / "link.json", self.daemon.root / "copy.ndjson"
+        link.symlink_to(config)
+        self.deploy(job_section("source", "file_source", paths=[str(link), f"{self.docker.containers}/*/*json*"], format="lines"))
+        self.drain()
+        shown = str(self.query("SELECT * FROM logs"))
+        self.assertIn("stdout", shown)
+        for source in (config, link, f"{config.parent}/*.json"):
+            shown += str(self.daemon.run("copy", source, copy)) + (copy.read_text() if copy.exists() else "")
+            copy.unlink(missing_ok=True)
+        self.assertNotIn(SECRET, shown)
+
+    def test_a_mounted_directory_of_one_container_has_its_metadata(self):
+        self.docker.run("web", "echo up")
+        shutil.copytree(next(self.docker.containers.iterdir()), self.daemon.root / "mounted")
+        self.deploy(job_section("source", "file_source", paths=[f"{self.daemon.root}/mounted/*-json.log"], docker={"metadata": True}), PARSE)
+        self.drain()
+        self.assertEqual(self.query("SELECT container_name, message FROM logs"), [("web", "up")])
+
+    def start_with_one_row(self, docker):
+        self.docker.run("first", "echo up")
+        self.job(docker)
+        self.daemon.start()
+        self.wait_for_rows(1)
+
+    def losses(self):
+        return re.findall(r"the container (\S+) was removed", self.daemon.latest_log())
+
+    def test_short_lived_containers_are_read(self):
+        self.job({"exclude_names": ["other"]})
+        self.daemon.start()
+        wait_for(lambda: self.daemon.status("logs_source")["conditions"], "the notice that no container exists")
+        self.assertEqual(self.warnings(), [])
+        for n in range(10):
+            self.docker.run(f"task-{n}", f"echo {n}", "--rm")
+        self.docker.run("other", "echo skipped", "--rm")
+        self.wait_for_rows(10)
+        self.assertEqual(self.query("SELECT container_name, message FROM logs ORDER BY 1"), [(f"task-{n}", str(n)) for n in range(10)])
+        self.assertEqual(self.warnings(), [])
+
+    def test_a_container_that_comes_and_goes_during_a_pause_is_reported(self):
+        for name in ("known", "unstarted", "other"):
+            self.docker.cli("create", "--name", name, "--network", "none", IMAGE, "/bin/sh", "-c", "echo lost")
+        self.start_with_one_row({"exclude_names": ["other"]})
+        self.docker.run("second", "echo up")
+        self.wait_for_rows(2)
+        self.daemon.process.send_signal(signal.SIGSTOP)  # a paused source would still open files now and then
+        for name in ("known", "other"):
+            self.docker.cli("start", "--attach", name)
+        unknown = self.docker.cli("create", "--network", "none", IMAGE, "/bin/sh", "-c", "echo lost")
+        self.docker.cli("start", "--attach", unknown)
+        self.docker.cli("rm", "first", "known", "unstarted", "other", unknown)
+        self.daemon.process.send_signal(signal.SIGCONT)
+        wait_for(self.warnings, "the warning")
+        self.docker.run("last", "echo up")
+        self.wait_for_rows(3)
+        self.assertEqual((self.warnings(), sorted(self.losses())), ([("file.deleted_unread", "")], sorted(["known", unknown])))
+
+    def test_a_running_container_that_is_removed_while_the_daemon_is_stopped_is_reported(self):
+        for name in ("removed", "kept"):
+            self.docker.run(name, "echo up; read line", "--detach", "--interactive")
+        self.start_with_one_row({"metadata": True})
+        self.wait_for_rows(3)
+        self.assertEqual(self.daemon.stop(), 0)
+        self.docker.cli("rm", "--force", "first", "removed")
+        for count, losses in ((4, ["removed"]), (5, [])):
+            self.docker.run(f"later-{count}", "echo up")
+            self.daemon.start()
+            wait_for(lambda count=count: self.query("SELECT count(*) FROM logs") == [(count,)], "the row")
+            self.assertEqual((self.warnings(), self.losses()), ([("file.deleted_unread", "")], losses))
+            self.assertEqual(self.daemon.stop(), 0)
 
     def test_a_later_exclusion_ends_a_stored_position(self):
         for name in ("web", "sluice"):

@@ -59,8 +59,11 @@ void Conditions::add_problems(const Listing& listing) {
 }
 
 void Conditions::add_unmatched(const Listing& listing, bool follows_files) {
-  for (const auto& [pattern, directory_exists] : listing.unmatched) {
-    if (directory_exists) {
+  for (const auto& [pattern, directory_exists, awaits_containers] : listing.unmatched) {
+    if (awaits_containers) {
+      add({"file.no_match", pattern, Severity::kInfo, "no container has a log that matches " + pattern,
+           "Logs are read as soon as they appear."});
+    } else if (directory_exists) {
       // A pattern for rotated files has no match before the first rotation.
       add({"file.no_match", pattern, listing.files.empty() && !follows_files ? Severity::kWarning : Severity::kInfo,
            "no file matches " + pattern,

@@ -11,6 +11,8 @@
 #include <cerrno>
 #include <cstring>
 
+#include "docker.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -55,6 +57,12 @@ void DirectoryWatch::forget_events(const std::string& directory) {
   if (const auto watch = watches_.find(directory); watch != watches_.end()) missed_.erase(watch->second);
 }
 
+void DirectoryWatch::note_deletion(int id, const std::string& name) {
+  if (!is_container_directory(name) && !is_container_log(name)) return;
+  const auto watch = std::ranges::find_if(watches_, [id](const auto& entry) { return entry.second == id; });
+  if (watch != watches_.end()) deleted_containers_.push_back(watch->first + '/' + name);
+}
+
 bool DirectoryWatch::take_events() {
   bool names_changed = false;
   alignas(inotify_event) std::array<char, 16 * 1024> buffer;
@@ -66,6 +74,7 @@ bool DirectoryWatch::take_events() {
       inotify_event event{};
       std::memcpy(&event, buffer.data() + at, sizeof(event));
       names_changed = names_changed || (event.mask & (kNameEvents | kLostEvents)) != 0;
+      if ((event.mask & IN_DELETE) != 0) note_deletion(event.wd, buffer.data() + at + sizeof(event));
       if ((event.mask & IN_Q_OVERFLOW) != 0) {
         for (auto& [id, missed] : missed_) missed.on_event(event.mask, 0, "");
       } else if ((event.mask & IN_IGNORED) != 0) {

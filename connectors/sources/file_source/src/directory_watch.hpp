@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "posix.hpp"
@@ -26,6 +27,8 @@ class DirectoryWatch {
   [[nodiscard]] bool take_events();
   // The real paths of the files that were created, written and deleted in the directory, by the events taken since forget_events().
   [[nodiscard]] std::vector<std::string> missed_files(const std::string& directory) const;
+  // The directories and logs of containers that were deleted, by the events taken since the last call.
+  [[nodiscard]] std::vector<std::string> take_deleted_containers() { return std::exchange(deleted_containers_, {}); }
   void forget_events(const std::string& directory);
   // Returns when something happened, was interrupted, or after that time.
   void wait(std::uint64_t timeout_ns) const;
@@ -33,11 +36,14 @@ class DirectoryWatch {
   void interrupt() const;
 
  private:
+  void note_deletion(int id, const std::string& name);
+
   FileHandle events_;
   int start_error_ = 0;  // why events_ is not open
   FileHandle interrupted_;
   std::map<std::string, int> watches_;
   std::map<int, MissedFiles> missed_;  // by watch
+  std::vector<std::string> deleted_containers_;
 };
 
 }  // namespace sluice::file_source

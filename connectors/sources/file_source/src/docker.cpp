@@ -13,21 +13,26 @@ namespace sluice::file_source {
 namespace {
 
 constexpr const char* kContainerConfig = "/config.v2.json";
+constexpr const char* kHostConfig = "/hostconfig.json";
 constexpr const char* kDockerLogSuffix = "-json.log";
-constexpr std::size_t kContainerIdBytes = 64;
 constexpr std::uint64_t kContainerConfigBytesMax = std::uint64_t{16} << 20;
 
-// The start of the path up to its last part that is a container's ID, or "".
-std::string container_directory(std::string_view path) {
-  for (std::size_t slash = path.rfind('/'); slash != std::string_view::npos; path = path.substr(0, slash), slash = path.rfind('/')) {
-    const std::string_view part = path.substr(slash + 1);
-    if (part.size() == kContainerIdBytes && part.find_first_not_of("0123456789abcdef") == std::string_view::npos) return std::string(path);
-  }
-  return {};
+bool is_container_id(std::string_view name) {
+  return name.size() == kContainerIdBytes && name.find_first_not_of("0123456789abcdef") == std::string_view::npos;
 }
 
-std::string log_of_container(const std::string& directory) {
-  return fmt::format("{}/{}{}", directory, directory.substr(directory.size() - kContainerIdBytes), kDockerLogSuffix);
+std::string_view last_part(std::string_view path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
+// Other programs also name directories by a hash.
+bool is_in_container_directory(std::string path) {
+  for (std::size_t slash = path.rfind('/'); slash != std::string::npos; slash = path.rfind('/')) {
+    path.resize(slash);
+    if (is_container_directory(path) && (try_status_of_path(path + kHostConfig) || try_status_of_path(path + kContainerConfig)))
+      return true;
+  }
+  return false;
 }
 
 // Docker replaces these files atomically. An error does not quote their content.
@@ -44,12 +49,32 @@ JsonValue read_docker_file(const std::string& path, JsonDocument& document) {
 
 }  // namespace
 
+bool has_container_environment(const std::string& path) {
+  if (last_part(path).find("config.v2.json") == std::string_view::npos) return false;
+  const std::string directory = path.substr(0, path.rfind('/'));
+  return is_container_directory(directory) || try_status_of_path(directory + kHostConfig);
+}
+
+bool is_container_directory(std::string_view path) {
+  return is_container_id(last_part(path));
+}
+
+bool is_container_log(std::string_view path) {
+  const std::string_view name = last_part(path);
+  return is_container_id(name.substr(0, kContainerIdBytes)) && name.substr(kContainerIdBytes).starts_with(kDockerLogSuffix);
+}
+
+std::string log_of_container(const std::string& directory) {
+  return fmt::format("{}/{}{}", directory, last_part(directory), kDockerLogSuffix);
+}
+
 Container::Container(std::string directory)
     : directory_(std::move(directory)), read_status_(try_status_of_path(directory_ + kContainerConfig)) {
   JsonDocument document;
   const JsonValue root = read_docker_file(directory_ + kContainerConfig, document);
   name_ = root["Name"].text();
   if (name_.starts_with('/')) name_.erase(0, 1);
+  is_running_ = root["State"]["Running"].as_bool() == true;
   image_ = root["Config"]["Image"].text();
   if (name_.empty() || image_.empty()) throw std::runtime_error(directory_ + kContainerConfig + " lacks the container's name or image");
   for (const JsonValue label : root["Config"]["Labels"]) labels_.emplace(label.key(), label.text());
@@ -61,6 +86,7 @@ Container::Container(std::string directory)
 
 void Container::refresh() {
   const std::optional<FileStatus> status = try_status_of_path(directory_ + kContainerConfig);
+  if (!status) is_running_ = false;
   if (!status || status == read_status_) return;
   try {
     *this = Container(directory_);
@@ -97,22 +123,20 @@ bool DockerConfig::selects(const Container& container) const {
 }
 
 bool DockerConfig::admits(const std::string& path, std::optional<Container>& container) const {
-  const std::string directory = is_enabled() ? container_directory(path.substr(0, path.rfind('/'))) : "";
-  if (directory.empty()) return true;
-  // Other programs also name directories by a hash.
-  if (!path.starts_with(log_of_container(directory)))
-    return !try_status_of_path(directory + "/hostconfig.json") && !try_status_of_path(directory + kContainerConfig);
-  Container found(directory);
+  if (has_container_environment(path)) return false;
+  if (!is_enabled()) return true;
+  if (!is_container_log(path)) return !is_in_container_directory(path);
+  Container found(path.substr(0, path.rfind('/')));
   if (!selects(found)) return false;
-  if (metadata) container = std::move(found);
+  container = std::move(found);
   return true;
 }
 
 std::optional<Condition> DockerConfig::check_driver(const std::string& directory) const {
-  if (!is_enabled() || container_directory(directory) != directory || try_status_of_path(log_of_container(directory))) return std::nullopt;
+  if (!is_enabled() || !is_container_directory(directory) || try_status_of_path(log_of_container(directory))) return std::nullopt;
   try {
     JsonDocument document;
-    const std::string_view driver = read_docker_file(directory + "/hostconfig.json", document)["LogConfig"]["Type"].text();
+    const std::string_view driver = read_docker_file(directory + kHostConfig, document)["LogConfig"]["Type"].text();
     if (driver.empty() || driver == "json-file" || driver == "none") return std::nullopt;
     const Container container(directory);
     if (!selects(container)) return std::nullopt;

@@ -36,9 +36,14 @@ FileReader::FileReader(std::string folder, FileSetOptions options, const SourceS
 
 FileReader::~FileReader() {
   readers_.erase(this);
-  for (const std::string& path : watch_.missed_files(folder_)) files_.report_missed(path);
+  report_missed();
   files_.report_abandoned();
   watch_.forget(folder_);
+}
+
+void FileReader::report_missed() {
+  for (const std::string& path : watch_.missed_files(folder_)) files_.report_missed(path);
+  for (const std::string& path : watch_.take_deleted_containers()) files_.report_deleted_container(path);
 }
 
 bool FileReader::is_late() const {
@@ -52,7 +57,7 @@ void FileReader::look_if_paused() {
 }
 
 void FileReader::look_for_files(FileSet::Occasion occasion) {
-  for (const std::string& path : watch_.missed_files(folder_)) files_.report_missed(path);
+  report_missed();
   const FileSet::Rescan rescan = files_.rescan(now(), occasion);
   was_paused_ = occasion == FileSet::Occasion::kPaused;
   must_save_ = must_save_ || rescan.must_save;

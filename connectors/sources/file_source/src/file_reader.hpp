@@ -33,6 +33,7 @@ class FileReader final : public SplitReader {
 
   [[nodiscard]] Now now() const { return {context_.monotonic_ns(), context_.wall_us() * 1000}; }
   [[nodiscard]] bool is_late() const;
+  void report_missed();
   void look_for_files(FileSet::Occasion occasion);
   void pace(const PollRequest& request, const BatchReader::Result& batch);
   // Tells a one-off job whether all files are read. Returns true if another round should follow at once.

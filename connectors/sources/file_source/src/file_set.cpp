@@ -45,6 +45,7 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
       open_(options_.max_open_files),
       watermarks_(state.watermarks),
       next_serial_(state.next_serial) {
+  if (options_.docker.is_enabled()) expected_containers_ = state.containers;
   for (const FilePosition& position : state.files) history_.add(position, /*missing=*/true);
   for (const auto& [family, time] : state.watermarks) watched_families_.insert(family);
 }
@@ -71,6 +72,7 @@ FileSet::Rescan FileSet::scan(const Now& now, Occasion occasion) {
   order_generations();
   order_by_plan();
   collect_conditions();
+  if (options_.docker.is_enabled()) follow_containers();
   const bool all_seen = scan_.all_seen && scan_.listing.problems.empty();
   update_watermarks(all_seen);
   history_.trim(scan_.listing.devices, all_seen ? 0 : kMaxTrackedFiles - std::min(kMaxTrackedFiles, files_.size()), active_families_,
@@ -176,6 +178,8 @@ std::vector<FoundFile> FileSet::untracked_matches() {
   for (const auto& [id, file] : files_) {
     if (file->content().path() != file->path() && file->status().linked) directories.insert(directory_of(file->content().path()));
   }
+  // A short-lived container must be seen before the next periodic scan.
+  if (options_.docker.is_enabled()) directories.insert(scan_.listing.parents.begin(), scan_.listing.parents.end());
   if (!std::includes(directories_.begin(), directories_.end(), directories.begin(), directories.end())) searches_due_ = kSearchAttempts;
   directories_ = std::move(directories);
   return found;
@@ -517,7 +521,7 @@ void FileSet::collect_conditions() {
   Conditions& conditions = scan_.conditions;
   conditions.add_problems(scan_.listing);
   if (options_.all == nullptr) conditions.add_unmatched(scan_.listing, /*follows_files=*/!files_.empty());
-  if (options_.all == nullptr) conditions.add_unread_containers(scan_.listing, options_.docker);
+  conditions.add_unread_containers(scan_.listing, options_.docker);
   for (const auto& [id, skipped] : skipped_) {
     if (skipped.condition) conditions.add(*skipped.condition);
   }
@@ -538,7 +542,8 @@ SourceState FileSet::state() const {
                     .files = history_.positions(),
                     .watermarks = watermarks_.times(),
                     .csv_columns = csv_columns_.stored(),
-                    .csv_plan = csv_columns_.stored_plan()};
+                    .csv_plan = csv_columns_.stored_plan(),
+                    .containers = unfinished_containers()};
   for (const auto& [id, file] : files_) {
     if (file->position().point.offset > 0) state.files.push_back(file->position());
   }

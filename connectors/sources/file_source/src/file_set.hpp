@@ -58,6 +58,8 @@ class FileSet {
   [[nodiscard]] Rescan rescan(const Now& now, Occasion occasion);
   // Reports the loss of a file that no scan has seen, if it was a generation of a followed log.
   void report_missed(const std::string& path);
+  // Takes a deleted directory or log of a container, and reports the loss if no scan has opened that log.
+  void report_deleted_container(const std::string& path);
   // Reports the deleted files that were opened during a pause and are still unread. Call it before closing them.
   void report_abandoned();
 
@@ -106,6 +108,12 @@ class FileSet {
     std::uint64_t bytes = 0;
     bool is_exact = true;
   };
+  struct KnownContainer {
+    std::optional<Container> container;  // nothing while its metadata is unreadable
+    bool is_watched = false;             // inotify reports the deletion of its log
+    bool is_settled = false;             // its log was opened, or reported as lost
+    bool is_listed = true;               // by the last scan
+  };
   // The evidence that lets admit() track a file. Each level includes the earlier ones.
   enum class Accept : std::uint8_t { kOwnPosition, kCopy, kAny };
 
@@ -116,6 +124,11 @@ class FileSet {
   [[nodiscard]] std::vector<Released> release_deleted_files();
   // `bytes` is nothing if the size is unknown.
   void report_loss(const std::string& path, std::optional<std::uint64_t> bytes);
+  void report_loss(std::string text, std::optional<std::uint64_t> bytes, std::string hint);
+  // Ends a scan, if there is a docker setting.
+  void follow_containers();
+  void report_containers_removed_while_stopped();
+  [[nodiscard]] ContainerNames unfinished_containers() const;
   void leave_to_others();
   void update(const TrackedFilePtr& file);
   void remove(const TrackedFilePtr& file, bool missing);
@@ -161,7 +174,10 @@ class FileSet {
   int searches_due_ = 0;
   std::map<FileId, std::optional<Copy>> held_;  // the files that were found during a pause, each with its latest readable copy
   std::map<FileId, std::pair<FileStatus, std::uint64_t>> inherited_serials_;  // by the copy of a released file
-  std::set<std::uint32_t> unordered_families_;  // have gained or lost an unread file since order_generations()
+  std::set<std::uint32_t> unordered_families_;        // have gained or lost an unread file since order_generations()
+  std::map<std::string, KnownContainer> containers_;  // by directory
+  ContainerNames expected_containers_;                // from the stored state, until a complete listing has been compared with them
+  ContainerNames unfinished_containers_;              // at the last scan
   Losses losses_;
   Scan scan_;
 };

@@ -98,17 +98,21 @@ void FileSet::report_abandoned() {
 
 void FileSet::report_loss(const std::string& path, std::optional<std::uint64_t> bytes) {
   if (bytes == 0) return;
+  report_loss(bytes ? fmt::format("{} was deleted or moved away with {} unread bytes", path, *bytes)
+                    : fmt::format("a generation of {} was written and deleted before the source could open it", path),
+              bytes, "Keep rotated files for longer than the source is paused.");
+}
+
+void FileSet::report_loss(std::string text, std::optional<std::uint64_t> bytes, std::string hint) {
   if (!context_.is_one_off() && !context_.lasting_condition(kLostCode).is_open()) losses_ = {};
   ++losses_.files;
   losses_.bytes += bytes.value_or(0);
   losses_.is_exact = losses_.is_exact && bytes.has_value();
-  std::string text = bytes ? fmt::format("{} was deleted or moved away with {} unread bytes", path, *bytes)
-                           : fmt::format("a generation of {} was written and deleted before the source could open it", path);
   context_.log(LogLevel::kWarn, text);
   if (losses_.files > 1) text += fmt::format("; {} files were lost", losses_.files);
   if (losses_.files > 1 && losses_.bytes > 0) text += fmt::format(", with {}{} bytes", losses_.is_exact ? "" : "more than ", losses_.bytes);
-  readers::report_limit(context_, {kLostCode, "", Severity::kWarning, std::move(text),
-                                   "Keep rotated files for longer than the source is paused. The daemon's log names each lost file."});
+  readers::report_limit(context_,
+                        {kLostCode, "", Severity::kWarning, std::move(text), std::move(hint) + " The daemon's log names each lost file."});
 }
 
 }  // namespace sluice::file_source

@@ -174,6 +174,10 @@ void FileSourceConfig::validate() const {
   }
   for (std::size_t i = 0; i < exclude.size(); ++i) validate_patterns(fmt::format("/exclude/{}", i), {}, {exclude[i]});
   (void)tail_options(*this);
+  // No single reader would see a container come and go.
+  if (split_by_folder && docker.is_enabled()) {
+    throw ConfigError("/split_by_folder", "split_by_folder cannot be combined with the docker settings", "Remove `split_by_folder`.");
+  }
   // A split without a state may be a directory that was created while the daemon was stopped. Its lines must not be skipped.
   if (split_by_folder && start_from == StartFrom::kLatest) {
     throw ConfigError("/start_from", "start_from = \"latest\" cannot be combined with split_by_folder",
@@ -236,7 +240,6 @@ FileSource::Folders FileSource::find_folders() {
   Conditions conditions;
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
-  conditions.add_unread_containers(listing, options_.docker);
   if (folders.size() > SLUICE_SPLITS_MAX) {
     const auto first_unread = std::next(folders.begin(), SLUICE_SPLITS_MAX);
     conditions.add({"file.too_many_files", "", Severity::kError,

@@ -11,6 +11,7 @@
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
 #include "connectors/lib/readers/selection/uploads.hpp"
+#include "docker.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -21,6 +22,11 @@ std::string anchored_exclusion(const std::string& pattern) {
   while (normal.starts_with("../")) normal.erase(0, 3);
   if (normal.ends_with('/')) normal += "**";
   return normal.starts_with('/') ? normal : "**/" + normal;
+}
+
+bool is_for_containers_in(const std::string& prefix, const Glob& glob) {
+  if (!prefix.ends_with("/containers/") && glob.file_pattern().find("json.log") == std::string::npos) return false;
+  return glob.is_match(glob.after(log_of_container(prefix + std::string(kContainerIdBytes, '0'))));
 }
 
 Listing planned_files(const readers::Plan& plan) {
@@ -60,6 +66,7 @@ PathPatterns::PathPatterns(const std::vector<std::string>& paths, const std::vec
 }
 
 bool PathPatterns::is_excluded(const std::string& path) const {
+  if (has_container_environment(path)) return true;
   const char* name = path.c_str() + (path.rfind('/') + 1);
   for (const std::string& pattern : excluded_names_) {
     if (::fnmatch(pattern.c_str(), name, 0) == 0) return true;
@@ -69,13 +76,19 @@ bool PathPatterns::is_excluded(const std::string& path) const {
   return std::any_of(excluded_paths_.begin(), excluded_paths_.end(), [&](const Glob& glob) { return glob.is_match(glob.after(normal)); });
 }
 
+bool PathPatterns::matches(const std::string& path) const {
+  const auto is_match = [&](const Glob& glob) { return glob.is_match(glob.after(path)); };
+  return !is_excluded(path) &&
+         std::ranges::any_of(paths_, [&](const auto& pattern) { return std::ranges::any_of(pattern.second, is_match); });
+}
+
 Listing PathPatterns::list() const {
   if (reading_.plan && !reading_.plan->inputs().empty()) return planned_files(*reading_.plan);
   Listing listing;
   for (const auto& [pattern, globs] : paths_) {
     Found found;
     for (const Glob& glob : globs) visit(glob, glob.after(""), "", listing, found);
-    if (!found.file) listing.unmatched.push_back({pattern, found.directory});
+    if (!found.file) listing.unmatched.push_back({pattern, found.directory, found.awaits_containers});
   }
   for (const auto& [directory, table] : listing.tables)
     std::erase_if(listing.files, [&log = table.log](const auto& file) { return file.second.path.starts_with(log); });
@@ -130,7 +143,9 @@ void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std
     if (std::string name; glob.expects_literal(states, name)) {
       return visit(glob, glob.step(states, name, false), path + '/' + name, listing, found);
     }
+    if (!glob.expects_file(states)) listing.parents.insert(rooted);
     const std::string prefix = path + '/';
+    found.awaits_containers = found.awaits_containers || is_for_containers_in(prefix, glob);
     for (const DirectoryEntry& entry : list_directory(rooted)) {
       visit(glob, glob.step(states, entry.name, entry.is_directory), prefix + entry.name, listing, found);
     }

@@ -22,6 +22,7 @@ struct Listing {
   struct Unmatched {
     std::string pattern;
     bool directory_exists = false;
+    bool awaits_containers = false;  // it would match the log of a new container in a directory that exists
   };
 
   // False: the file is not in the list only because something on its way could not be looked at.
@@ -30,6 +31,7 @@ struct Listing {
   std::map<FileId, File> files;                    // regular files; of several names of one file the first in order
   std::multimap<FileId, std::string> other_names;  // of those files
   std::set<std::string> directories;               // that hold, or would hold, matching files
+  std::set<std::string> parents;                   // in which a wildcard matches further directories
   std::set<std::uint64_t> devices;                 // of those files and directories
   std::map<std::string, std::string> problems;     // path → why it could not be looked at
   std::vector<Unmatched> unmatched;
@@ -44,12 +46,15 @@ class PathPatterns {
   PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude, readers::Options reading = {});
 
   [[nodiscard]] Listing list() const;
+  // A container's environment is always excluded.
   [[nodiscard]] bool is_excluded(const std::string& path) const;
+  [[nodiscard]] bool matches(const std::string& path) const;
 
  private:
   struct Found {
     bool file = false;
     bool directory = false;
+    bool awaits_containers = false;
     std::map<std::string, std::vector<std::string>> table_logs{};  // the names in them
   };
 

@@ -16,8 +16,8 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.corrupt_state", sluice::CodeKind::kGiveUp,
      "file_source cannot decode its stored state; `sluice state show` prints it. With a new connector key, all files are read again."},
     {"file.deleted_unread", sluice::CodeKind::kInvalidInput,
-     "A file was deleted before it was read, usually by rotation during a pause, and its unread lines are lost. Keep rotated files for "
-     "longer, and run `sluice connector acknowledge`."},
+     "A file was deleted before it was read, usually by rotation during a pause or with its container, and its unread lines are lost. "
+     "Keep rotated files and containers for longer, and run `sluice connector acknowledge`."},
     {"file.docker_driver", sluice::CodeKind::kInvalidInput,
      "A container is not read, because only Docker's logging driver json-file writes a file that file_source can read. Recreate it with "
      "that driver, or add it to `docker.exclude_names`."},

@@ -38,6 +38,8 @@ class SharedWatch {
   [[nodiscard]] std::uint64_t changes();
   // The files that came and went in the reader's directories since its last show().
   [[nodiscard]] std::vector<std::string> missed_files(const std::string& folder);
+  // As in DirectoryWatch. Call it after missed_files(), which takes the events.
+  [[nodiscard]] std::vector<std::string> take_deleted_containers() { return watch_.take_deleted_containers(); }
   // Returns when something happened, was interrupted, or after that time.
   void wait(std::uint64_t timeout_ns) {
     if (!std::exchange(skip_wait_, false)) watch_.wait(timeout_ns);

@@ -15,6 +15,7 @@ constexpr std::uint64_t kNewDeviceFlag = 2;
 constexpr int kStateFlagBits = 2;
 constexpr std::uint64_t kHasCsvColumns = 1U << 31U;  // in the number of files
 constexpr std::uint64_t kHasCsvPlan = 1U << 30U;
+constexpr std::uint64_t kHasContainers = 1U << 29U;
 constexpr std::size_t kHostStateLimitBytes = std::size_t{1} << 20;
 constexpr std::size_t kLongestWatermarkBytes = 14;
 
@@ -43,6 +44,12 @@ std::uint64_t take_varint(std::string_view& in) {
     if (byte < 0x80) return value;
   }
   throw CorruptState("the stored state has a number longer than 64 bits");
+}
+
+std::string_view take_state_text(std::string_view& in) {
+  const std::uint64_t size = take_varint(in);
+  if (size > in.size()) throw CorruptState("the stored state is truncated");
+  return std::exchange(in, in.substr(size)).substr(0, size);
 }
 
 FilePosition take_version_1_position(std::string_view& in) {
@@ -97,12 +104,20 @@ FamilyTimes take_watermarks(std::string_view& in) {
 std::string encode_state(const SourceState& state) {
   std::string out;
   put_state_integer(out, state.next_serial, 8);
-  put_state_integer(out, state.files.size() | (state.csv_columns.empty() ? 0 : kHasCsvColumns) | (state.csv_plan.empty() ? 0 : kHasCsvPlan),
+  put_state_integer(out,
+                    state.files.size() | (state.csv_columns.empty() ? 0 : kHasCsvColumns) | (state.csv_plan.empty() ? 0 : kHasCsvPlan) |
+                        (state.containers.empty() ? 0 : kHasContainers),
                     4);
   if (!state.csv_columns.empty()) put_varint(out, state.csv_columns.size());
   for (const std::uint64_t column : state.csv_columns) put_state_integer(out, column, 8);
   if (!state.csv_plan.empty()) put_varint(out, state.csv_plan.size());
   out += state.csv_plan;
+  if (!state.containers.empty()) put_varint(out, state.containers.size());
+  for (const auto& [family, name] : state.containers) {
+    put_state_integer(out, family, 4);
+    put_varint(out, name.size());
+    out += name;
+  }
   FileId previous;
   for (const FilePosition& file : state.files) {
     const bool new_device = file.id.device != previous.device;
@@ -131,11 +146,12 @@ SourceState decode_state(std::string_view bytes, std::uint32_t version) {
   const std::uint64_t files = take_state_integer(bytes, 4);
   for (std::uint64_t count = (files & kHasCsvColumns) != 0 ? take_varint(bytes) : 0; count > 0; --count)
     state.csv_columns.push_back(take_state_integer(bytes, 8));
-  const std::uint64_t plan_bytes = (files & kHasCsvPlan) != 0 ? take_varint(bytes) : 0;
-  if (plan_bytes > bytes.size()) throw CorruptState("the stored state is truncated");
-  state.csv_plan = bytes.substr(0, plan_bytes);
-  bytes.remove_prefix(plan_bytes);
-  for (std::uint64_t count = files & ~(kHasCsvColumns | kHasCsvPlan); count > 0; --count) {
+  if ((files & kHasCsvPlan) != 0) state.csv_plan = take_state_text(bytes);
+  for (std::uint64_t count = (files & kHasContainers) != 0 ? take_varint(bytes) : 0; count > 0; --count) {
+    const auto family = static_cast<std::uint32_t>(take_state_integer(bytes, 4));
+    state.containers[family] = take_state_text(bytes);
+  }
+  for (std::uint64_t count = files & ~(kHasCsvColumns | kHasCsvPlan | kHasContainers); count > 0; --count) {
     const FilePosition& file =
         state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous, version));
     if (file.serial == 0 || file.serial >= state.next_serial) {

@@ -29,12 +29,16 @@ struct FilePosition {
 // Modification times in nanoseconds, by LogName::family.
 using FamilyTimes = std::map<std::uint32_t, std::int64_t>;
 
+// The names of the containers that run or have unread lines, by the LogName::family of their logs.
+using ContainerNames = std::map<std::uint32_t, std::string>;
+
 struct SourceState {
   std::uint64_t next_serial = 1;
   std::vector<FilePosition> files;
   FamilyTimes watermarks = {};
   std::vector<std::uint64_t> csv_columns = {};  // see readers::CsvColumns
   std::string csv_plan = {};
+  ContainerNames containers = {};
 
   friend bool operator==(const SourceState&, const SourceState&) = default;
 };

@@ -104,6 +104,7 @@ std::vector<readers::SurveyInput> list_inputs(const FileSetOptions& options, std
   usage_problem = choices.problem(/*adds_files=*/given["skips_unfinished"].as_bool() == true,
                                   [&](const std::string& workbook) { return patterns.is_excluded(workbook); });
   if (readers::wants_rotated_files(arguments)) add_unmatched_files(patterns, listing, inputs);
+  std::erase_if(inputs, [](const readers::SurveyInput& input) { return has_container_environment(real_path(input.path)); });
   return inputs;
 }
 

@@ -157,7 +157,7 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now, Un
   if (const TrackedFilePtr successor = file->successor()) undo.emplace_back(successor, successor->position().point);
   file_ = file.get();
   headers_.assign(1, Header("file.path", file->path()));
-  if (const std::optional<Container>& container = file->container()) {
+  if (const std::optional<Container>& container = file->container(); container && files_.options().docker.metadata) {
     headers_.insert(
         headers_.end(),
         {{"docker.name", container->name()}, {"docker.image", container->image()}, {"docker.labels", container->labels_json()}});
