@@ -59,7 +59,7 @@ add_subdirectory(packaging)
 # `product`: what is installed. `unit_tests`: every test with that label. `fuzzers`: every libFuzzer target. `mutations`: what scripts/mutations.py runs.
 get_property(sluice_connectors GLOBAL PROPERTY SLUICE_CONNECTORS)
 add_dependencies(sluice sluice-jq)
-add_custom_target(product DEPENDS sluice sluice-plugin-host ${sluice_connectors} sluice_mirror sluice_sdk sluice_sdk_testing man_page sluice_archive_paths sluice_archive_compat)
+add_custom_target(product DEPENDS sluice sluice-plugin-host ${sluice_connectors} sluice_mirror sluice_sdk sluice_sdk_listener sluice_sdk_testing man_page sluice_archive_paths sluice_archive_compat)
 get_property(sluice_unit_tests GLOBAL PROPERTY SLUICE_UNIT_TESTS)
 add_custom_target(unit_tests DEPENDS ${sluice_unit_tests})
 get_property(sluice_sweeps GLOBAL PROPERTY SLUICE_SWEEPS)

@@ -5,6 +5,7 @@
 #   sluice::sdk_http   the HTTP client and its URL parser, also for the runtime; the only user of libcurl
 #   sluice::sdk        what connectors link: the C++ side with configuration and HTTP
 #   sluice::sdk_mirror   the change protocol and the mirror engine
+#   sluice::sdk_listener the socket loop and the base class of sources that listen on TCP or UDP
 #   sluice::sdk_testing  drivers for tests of connectors and hosts
 add_library(sluice_sdk_abi INTERFACE)
 add_library(sluice::sdk_abi ALIAS sluice_sdk_abi)
@@ -63,6 +64,12 @@ sluice_sdk_library(sdk_mirror ${sdk_mirror_sources} $<TARGET_OBJECTS:sluice_sdk_
 target_link_libraries(sluice_sdk_mirror PUBLIC sluice::sdk Threads::Threads PRIVATE $<BUILD_INTERFACE:fmt::fmt-header-only>)
 target_include_directories(sluice_sdk_mirror SYSTEM PRIVATE ${xxhash_INCLUDE_DIRS})
 
+# Authors need OpenSSL for it, but not Boost or fmt.
+file(GLOB sdk_listener_sources CONFIGURE_DEPENDS src/listener/*.cpp)
+sluice_sdk_library(sdk_listener ${sdk_listener_sources})
+target_link_libraries(sluice_sdk_listener PUBLIC sluice::sdk OpenSSL::SSL OpenSSL::Crypto Threads::Threads
+  PRIVATE $<BUILD_INTERFACE:Boost::headers> $<BUILD_INTERFACE:fmt::fmt-header-only>)
+
 add_subdirectory(src/mirror_library)
 
 file(GLOB sdk_testing_sources CONFIGURE_DEPENDS testing/*.cpp)
@@ -72,7 +79,7 @@ target_link_libraries(sluice_sdk_testing PUBLIC sluice::sdk Threads::Threads)
 
 # `cmake --install BUILD --component sdk`: headers, libraries and find_package(sluice-sdk).
 include(CMakePackageConfigHelpers)
-foreach(name abi pure http mirror testing)
+foreach(name abi pure http mirror listener testing)
   set_target_properties(sluice_sdk_${name} PROPERTIES EXPORT_NAME sdk_${name})
 endforeach()
 set_target_properties(sluice_sdk PROPERTIES EXPORT_NAME sdk)
@@ -83,8 +90,8 @@ if(SLUICE_SANITIZE)
   target_link_options(sluice_sdk_abi INTERFACE $<INSTALL_INTERFACE:-fsanitize=${SLUICE_SANITIZE}>)
 endif()
 set(package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/sluice-sdk)
-install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk_http sluice_sdk sluice_sdk_mirror sluice_sdk_testing EXPORT sluice-sdk-targets
-  ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
+install(TARGETS sluice_sdk_abi sluice_sdk_pure sluice_sdk_http sluice_sdk sluice_sdk_mirror sluice_sdk_listener sluice_sdk_testing
+  EXPORT sluice-sdk-targets ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT sdk)
 install(DIRECTORY include/sluice testing/include/sluice DESTINATION include COMPONENT sdk)
 install(EXPORT sluice-sdk-targets NAMESPACE sluice:: DESTINATION ${package_dir} COMPONENT sdk)
 configure_package_config_file(cmake/sluice-sdk-config.cmake.in ${CMAKE_CURRENT_BINARY_DIR}/sluice-sdk-config.cmake INSTALL_DESTINATION ${package_dir})

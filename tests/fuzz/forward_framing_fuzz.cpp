@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Every request respects the size limit. An entry that is accepted is one MessagePack value, and becomes a valid JSON object.
+// No request passes without the shared key.
 #include <sluice/json_document.hpp>
 
 #include "connectors/sources/forward_source/src/entry.hpp"
@@ -36,5 +37,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (frame.bytes.size() > kBytesMax) std::abort();
     check_entries(frame.bytes);
   }
+  const sluice::forward_source::Handshake handshake{sluice::Secret("key"), "nonce"};
+  if (!sluice::listeners::frames_at_any_read_size<sluice::forward_source::ForwardSession>(input, kBytesMax, handshake).empty())
+    std::abort();
   return 0;
 }

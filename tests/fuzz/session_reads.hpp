@@ -3,7 +3,7 @@
 
 #include <cstdlib>
 
-#include "connectors/lib/listeners/session.hpp"
+#include <sluice/listener/session.hpp>
 
 namespace sluice::listeners {
 

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(forward_source DEPS sluice_listeners)
+sluice_connector(forward_source DEPS sluice::sdk_listener fmt::fmt)

@@ -14,6 +14,10 @@ sluice_python_test(Scaffold.AMirrorPassesTheSuite mirror_test.py)
 add_library(sqlite_mirror_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/sqlite_mirror.cpp)  # for the linter
 target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite3::SQLite3)
 
+sluice_python_test(Scaffold.AListenerNeedsOnlyTheSdk listener_test.py)
+add_library(listener_source_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/listener_source.cpp)  # for the linter
+target_link_libraries(listener_source_example PRIVATE sluice::sdk_listener)
+
 add_executable(field_reports_test field_reports_test.cpp)
 target_link_libraries(field_reports_test PRIVATE sluice::sdk_testing GTest::gmock GTest::gtest_main)
 gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 180 LABELS integration)

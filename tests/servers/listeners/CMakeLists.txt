@@ -4,3 +4,5 @@ foreach(protocol IN ITEMS beats forward lines)
 endforeach()
 sluice_catalogue_test()
 sluice_python_test(Listeners.jobs jobs_test.py PYTHON /usr/bin/python3)
+sluice_python_test(ProxyFaults.listeners recovery_test.py PYTHON /usr/bin/python3
+  WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """lines_source, beats_source and forward_source. The "server" is the sender: agent.py, which repeats what is not acknowledged."""
 import gzip
+import hashlib
 import json
 import math
 import os
@@ -8,7 +9,6 @@ import select
 import socket
 import ssl
 import struct
-import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
@@ -28,7 +28,7 @@ class Server(server.Server):
         self.spool.mkdir()
 
     def command(self):
-        return ["env", f"PYTHONPATH={catalogue.SYSTEMS.parents[1]}", sys.executable, "-B", "-m", "tests.servers.listeners.agent", self.spool]
+        return ["env", f"PYTHONPATH={catalogue.SYSTEMS.parents[1]}", clients.PYTHON, "-B", "-m", "tests.servers.listeners.agent", self.spool]
 
     def probe(self):
         pass
@@ -221,6 +221,35 @@ class Acknowledged(Listener):
         self.daemon.start()
         self.assertEqual(self.read(), rows)
 
+    def test_an_event_above_the_record_limit_is_kept_whole_in_dead_letters(self):
+        self.listen({}, "batching.max_records = 2")
+        huge = {"id": 1, "text": os.urandom(9 << 20).hex()}
+        connection = self.open_socket()
+        connection.sendall(self.encode([row(0), huge, row(2)]))
+        while (response := receive(connection, len(self.response(3)))) == beats_ack(0):
+            pass
+        self.daemon.kill()
+        self.assertEqual(response, self.response(3))
+        self.daemon.start()
+        self.assertEqual(self.read(), [row(0), row(2)])
+        parts = [json.loads(line) for line in self.daemon.command("consume", f"dlq/dlq.{self.name}").splitlines()]
+        self.assertEqual([header["value"] for part in parts for header in part["headers"] if header["name"] == "listener.part"],
+                         [f"{n}/5" for n in range(1, 6)])
+        self.assertTrue(json.loads("".join(part["payload"] for part in parts)) == huge)
+
+    def test_a_sender_waits_while_a_sink_is_too_far_behind(self):
+        topic = 'topic = "small"\nsegment_bytes = "1MiB"\nretention = { hard_bytes = "2MiB" }'
+        self.daemon.define(self.name, self.plugin, self.create(), topics=topic)
+        self.wait_until_running()
+        self.daemon.define("reader", "null_sink", {}, topics='topic = "small"')
+        self.wait(lambda: self.daemon.status("reader")["state"] == "running", "the sink")
+        self.daemon.command("connector", "pause", "reader")
+        rows = [{"id": n, "text": os.urandom(10_000).hex()} for n in range(1000)]
+        self.send(rows)
+        self.wait_for_error("pipeline.sink_behind")
+        self.daemon.command("connector", "resume", "reader")
+        self.wait(lambda: self.daemon.delivered("reader") >= len(rows), "the sink")
+
     def test_a_clean_stop_with_a_busy_sender_reports_no_loss(self):
         self.listen({})
         connection = self.open_socket()
@@ -344,6 +373,71 @@ class Forward(Acknowledged):
         clients.send_fluent(self.port, "test", [(SECONDS, row(n)) for n in range(500)])
         self.daemon.command("connector", "restart", self.name)
         self.expect([row(n) for n in range(500)])
+
+    def test_a_stop_that_times_out_warns_only_of_requests_without_a_chunk(self):
+        self.daemon.stop()
+        self.daemon.write_config('shutdown_deadline = "3s"', "", "run")
+        self.daemon.start()
+        self.listen({"queue_bytes": "64KiB"}, "batching.max_records = 1")
+        for options, warnings in (({"chunk": "1"}, []), ({}, ["listener.dropped"])):
+            self.pause()
+            self.open_socket().sendall(pack(["t", pack([SECONDS, {}]) * 1_000_000, {"chunk": "1"}]))
+            self.wait(lambda: self.status()["plugin_metrics"]["messages_received"] == 1, "a full queue")
+            self.open_socket().sendall(pack(["t", [[SECONDS, row(0)]], options]))
+            self.assertEqual(self.daemon.stop(), 0)
+            self.daemon.start()
+            self.daemon.command("connector", "resume", self.name)
+            self.wait_until_running()
+            self.assertEqual([condition["code"] for condition in self.status()["conditions"]], warnings)
+
+    def test_large_requests_wait_for_memory_and_small_ones_pass(self):
+        self.listen({})
+        request = pack(["t", [[SECONDS, {"text": "x" * (1 << 20)}]] * 50, {"chunk": "1"}])
+        first, second, stalled, waiting = (self.open_socket() for _ in range(4))
+        for connection in (first, second, stalled):
+            connection.sendall(request[:-1])
+        waiting.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 65536)
+        forward(self.open_socket(), "small", SECONDS, row(0))
+        waiting.sendall(request)
+        self.assertIn("has stalled within a large frame", str(self.status()["conditions"]))
+        self.assertEqual(receive(waiting, len(self.response(1))), self.response(1))
+        self.assertEqual(self.progress(), 51)
+
+    def shake_hands(self, key):
+        """Returns the connection, the PONG, and the digest that a source with this key sends."""
+        connection, unpacker = self.open_socket(), clients.msgpack.Unpacker()
+
+        def message():
+            unpacker.feed(connection.recv(1024))
+            return next(unpacker)
+
+        def digest(host):
+            return hashlib.sha512(b"salt" + host.encode() + options["nonce"] + key.encode()).hexdigest()
+
+        kind, options = message()
+        self.assertEqual((kind, len(options["nonce"]), options["auth"], options["keepalive"]), ("HELO", 16, "", True))
+        connection.sendall(pack(["PING", "web", "salt", digest("web"), "", ""]))
+        pong = message()
+        return connection, pong, digest(pong[3])
+
+    def test_only_a_sender_with_the_shared_key_can_write(self):
+        self.listen({"shared_key": catalogue.PASSWORD})
+        connection, pong, _ = self.shake_hands(catalogue.WRONG_PASSWORD)
+        self.assertEqual((pong, connection.recv(1)), (["PONG", False, "shared_key mismatch", "", ""], b""))
+        self.wait_for_error("shared_key differs")
+        self.open_socket().sendall(self.encode([row(0)]))
+        self.wait_for_error("set the sender's shared_key")
+        connection, pong, digest = self.shake_hands(catalogue.PASSWORD)
+        self.assertEqual(pong[:2] + pong[4:], ["PONG", True, digest])
+        forward(connection, "t", SECONDS, row(1))
+        self.assertEqual(self.read(), [row(1)])
+        self.assertNotIn(catalogue.PASSWORD, str(self.status()) + self.daemon.latest_log())
+
+    def test_the_status_explains_a_sender_that_waits_for_a_handshake(self):
+        self.listen({})
+        self.open_socket()
+        self.wait_for_error("shared_key")
+        self.expect_healthy()
 
     def test_bad_input_affects_only_its_entry_or_connection(self):
         self.listen({"max_message_bytes": "1MiB"})

@@ -1,19 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The Beats and Forward clients that install.sh provides, and frames that they cannot make. They need Debian's interpreter."""
+"""Calls the Beats and Forward clients that install.sh provides, and makes frames that they cannot. It needs Debian's interpreter."""
+import json
 import socket
 import struct
-import sys
 import zlib
+from pathlib import Path
 
-from tests.support.catalogue import CACHE
+import msgpack
 
-sys.path.extend(map(str, CACHE.glob("listener-clients/lib/python*/site-packages")))
-
-import msgpack  # noqa: E402
-from fluent.sender import FluentSender  # noqa: E402
-from pylogbeat import PyLogBeatClient  # noqa: E402
+from tests.support.catalogue import CACHE, run
 
 PATIENCE = 120
+PYTHON = CACHE / "listener-clients/bin/python"
+
+
+def call_library(name, **arguments):
+    run(PYTHON, "-B", Path(__file__).with_name("libraries.py"), name, stdin=json.dumps(arguments, default=str))
 
 
 def connect(port, tls=None):
@@ -31,8 +33,7 @@ def receive(connection, size):
 
 def send_beats(port, events, **tls):
     """Returns when the events are acknowledged."""
-    with PyLogBeatClient("127.0.0.1", port, timeout=PATIENCE, **tls) as client:
-        client.send(events)
+    call_library("beats", port=port, events=events, **tls)
 
 
 def window(*events):
@@ -47,9 +48,7 @@ def beats_ack(sequence):
 
 def send_fluent(port, tag, timed_records):
     """Sends one request for each record, without acknowledgements."""
-    with FluentSender(tag, host="127.0.0.1", port=port, timeout=PATIENCE, nanosecond_precision=True) as sender:
-        for time, record in timed_records:
-            assert sender.emit_with_time(None, time, record), sender.last_error
+    call_library("fluent", port=port, tag=tag, timed_records=timed_records)
 
 
 def pack(*values):

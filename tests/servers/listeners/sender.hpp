@@ -10,10 +10,10 @@
 #include <chrono>
 #include <thread>
 
+#include <sluice/listener/session.hpp>
 #include <sluice/testing/conformance.hpp>
 
 #include "../support.hpp"
-#include "connectors/lib/listeners/session.hpp"
 
 namespace sluice::listeners {
 

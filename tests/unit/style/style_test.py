@@ -116,7 +116,7 @@ INCLUDES.update({
     "runtime/modules/connect/translation": TRANSFORM + ["runtime/store/kafka/names.hpp", "sluice/http/url.hpp"],
     "runtime/modules/bench": MODULE + ["core/entry"],
 })
-ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
+ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "sdk/src/listener", "tests")
 DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/modules/kafka_backend/store/rdkafka", "tests/abi",
                "runtime/transform/jq_worker", "connectors/lib/containers")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
@@ -273,7 +273,7 @@ def check_include(path, number, folder, allowed, target, findings):
         findings.append((path, number, "the product includes nothing of tests/"))
     if target.startswith("boost/asio") or target.startswith("boost/beast"):
         if not path.startswith(tuple(p + "/" for p in ASIO_ALLOWED)):
-            findings.append((path, number, "Boost.Asio belongs in core/bus, node, client, runtime and connectors only"))
+            findings.append((path, number, "Boost.Asio belongs in core/bus, node, client, runtime, connectors and sdk/src/listener only"))
     if target.startswith("curl/") and not path.startswith("sdk/src/curl/"):
         findings.append((path, number, "libcurl belongs in sdk/src/curl only: use sluice/http_client.hpp or sluice/http/url.hpp"))
     if target.startswith("boost/dll") and not path.startswith(tuple(p + "/" for p in DLL_ALLOWED)):

@@ -23,7 +23,7 @@ BeatsSource::BeatsSource(const Config& settings, Context& context)
                 .keepalive = acknowledgement_of(0)},
                context) {}
 
-AppendResult BeatsSource::emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) {
+AppendResult BeatsSource::emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) {
   SourceRecord record{.key = frame.sender, .payload = take_event(rest)};
   JsonValue event;
   try {

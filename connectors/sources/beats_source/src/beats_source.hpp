@@ -2,9 +2,8 @@
 #pragma once
 
 #include <sluice/json_document.hpp>
+#include <sluice/listener/source.hpp>
 #include <sluice/plugin.hpp>
-
-#include "connectors/lib/listeners/listener.hpp"
 
 namespace sluice::beats_source {
 
@@ -22,12 +21,13 @@ class BeatsSource final : public listeners::Listener {
                                           .summary = "Receives events from Filebeat and other Beats, as Logstash does.",
                                           .max_batches_in_flight = 2,
                                           .node_local = true,
+                                          .can_wait = true,
                                           .records = {.kind = RecordKind::kObjects}};
 
   BeatsSource(const Config& settings, Context& context);
 
  private:
-  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) override;
 
   JsonDocument document_;
 };

@@ -7,7 +7,7 @@
 //   A sequence                from the receiver: the window is stored up to this event; 0 means "still working"
 #pragma once
 
-#include "connectors/lib/listeners/session.hpp"
+#include <sluice/listener/session.hpp>
 
 namespace sluice::beats_source {
 
@@ -23,6 +23,7 @@ class LumberjackSession final : public listeners::Session {
   explicit LumberjackSession(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   void feed(std::string_view bytes, listeners::Frames& out) override;
+  [[nodiscard]] std::size_t unfinished_bytes() const override { return input_.size() + window_.size(); }
 
  private:
   // Returns the size of the first frame, or 0 if it is incomplete.

@@ -8,8 +8,6 @@
 #include <sluice/gzip.hpp>
 #include <sluice/size.hpp>
 
-#include "msgpack.hpp"
-
 namespace sluice::forward_source {
 namespace {
 
@@ -17,6 +15,9 @@ using listeners::ProtocolError;
 using Kind = Token::Kind;
 
 constexpr std::size_t kNameBytesMax = 4096;  // of a tag, which each record repeats, and of a chunk ID
+constexpr std::size_t kPingBytesMax = 4096;
+constexpr std::chrono::seconds kPingTimeout(30);
+constexpr const char* kNoPing = "it has not answered the handshake; set the sender's shared_key";
 constexpr const char* kNotForward = "its input is not the Forward protocol in MessagePack";
 
 [[noreturn]] void throw_too_large(std::size_t max_bytes) {
@@ -66,13 +67,22 @@ std::string inflated(std::string_view entries, std::string_view compression, std
 
 }  // namespace
 
+ForwardSession::ForwardSession(std::size_t max_bytes, std::optional<Handshake> handshake)
+    : max_bytes_(max_bytes), handshake_(std::move(handshake)) {
+  if (handshake_) respond(handshake_->helo());
+}
+
+void ForwardSession::idle(std::chrono::nanoseconds silence, listeners::Frames& /*out*/) {
+  if (handshake_ && silence > kPingTimeout) throw ProtocolError(kNoPing);
+}
+
 void ForwardSession::feed(std::string_view bytes, listeners::Frames& out) {
   std::string_view rest = input_.append(bytes);
   try {
     while (scan(rest)) {
       const std::string_view request = rest.substr(0, std::exchange(scanned_bytes_, 0));
       missing_values_ = 1;
-      if (request.size() > 1) out.push_back(frame_of(request));
+      if (request.size() > 1) accept(request, out);
       rest.remove_prefix(request.size());
     }
   } catch (const ValueError& error) {
@@ -86,13 +96,28 @@ bool ForwardSession::scan(std::string_view input) {
   for (; missing_values_ > 0; --missing_values_) {
     const std::optional<Token> token = try_token(rest);
     if (!token) break;
-    const bool starts_request = token->kind == Kind::kNil || (token->kind == Kind::kArray && token->number >= 2 && token->number <= 4);
-    if (scanned_bytes_ == 0 && !starts_request) throw ProtocolError(kNotForward);
+    if (scanned_bytes_ == 0) check_start(*token);
     scanned_bytes_ = input.size() - rest.size();
     missing_values_ += token->children();
   }
-  if ((missing_values_ == 0 ? scanned_bytes_ : input.size()) > max_bytes_) throw_too_large(max_bytes_);
+  const std::size_t size = missing_values_ == 0 ? scanned_bytes_ : input.size();
+  if (handshake_ && size > kPingBytesMax) throw ProtocolError(kNoPing);
+  if (size > max_bytes_) throw_too_large(max_bytes_);
   return missing_values_ == 0;
+}
+
+void ForwardSession::check_start(const Token& token) const {
+  if (token.kind == Kind::kNil) return;
+  if (token.kind != Kind::kArray) throw ProtocolError(kNotForward);
+  if (handshake_ ? token.number != 6 : token.number < 2 || token.number > 4) throw ProtocolError(handshake_ ? kNoPing : kNotForward);
+}
+
+void ForwardSession::accept(std::string_view request, listeners::Frames& out) {
+  if (!handshake_) return out.push_back(frame_of(request));
+  const Handshake::Result result = handshake_->answer(request);
+  respond(result.pong);
+  if (!result.is_accepted) throw ProtocolError("its shared_key differs from the source's");
+  handshake_.reset();
 }
 
 listeners::Frame ForwardSession::frame_of(std::string_view request) const {

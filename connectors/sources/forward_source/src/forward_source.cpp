@@ -9,6 +9,17 @@
 namespace sluice::forward_source {
 namespace {
 
+constexpr std::size_t kMetadataBytesMax = std::size_t{1} << 20;  // each part of an oversized entry repeats it
+
+listeners::Profile profile_of(const Settings& settings) {
+  const auto new_session = [limit = settings.max_message_bytes.bytes, key = settings.shared_key] {
+    return std::make_unique<ForwardSession>(limit, key.empty() ? std::nullopt : std::optional(Handshake{key, random_nonce()}));
+  };
+  return {.new_session = new_session,
+          .received_help = "Forward requests read from the network.",
+          .silence_hint = settings.shared_key.empty() ? "A sender with a shared key waits until you set the same `shared_key` here." : ""};
+}
+
 // Removes the first value, or everything if its end cannot be found.
 std::string_view take_bad_entry(std::string_view& entries) {
   const std::string_view all = entries;
@@ -25,19 +36,17 @@ std::string_view take_bad_entry(std::string_view& entries) {
 void Settings::bind(Binding<Settings>& b) {
   bind_address(b);
   b.optional<std::uint16_t>("port", &Settings::port, 24'224, {1, 65'535}, "Port to listen on.");
+  b.optional("shared_key", &Settings::shared_key, Secret(), {.min = 1, .max = 4096},
+             "Accept only senders that prove this key in the handshake. It does not encrypt.");
   b.optional("max_message_bytes", &Settings::max_message_bytes, 64 * kMiB, {1 * kKiB, 1 * kGiB},
              "Maximum size of a request, also after decompression. A larger one closes its connection, with a warning.");
   bind_limits(b, /*has_udp=*/false);
   bind_connections(b);
 }
 
-ForwardSource::ForwardSource(const Config& settings, Context& context)
-    : Listener(settings,
-               {.new_session = [limit = settings.max_message_bytes.bytes] { return std::make_unique<ForwardSession>(limit); },
-                .received_help = "Forward requests read from the network."},
-               context) {}
+ForwardSource::ForwardSource(const Config& settings, Context& context) : Listener(settings, profile_of(settings), context) {}
 
-AppendResult ForwardSource::emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) {
+AppendResult ForwardSource::emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) {
   const Header tag("forward.tag", frame.label);
   const auto reject = [&](std::string_view bytes, std::string_view reason) {
     return writer.reject({.key = frame.sender, .payload = bytes, .headers = {&tag, 1}}, reason);
@@ -46,6 +55,7 @@ AppendResult ForwardSource::emit(const listeners::Frame& frame, std::string_view
   const std::string_view start = rest;
   try {
     entry_.take(rest);
+    if (entry_.metadata.size() > kMetadataBytesMax) throw ValueError("the entry's metadata is larger than 1 MiB");
   } catch (const ValueError& error) {
     rest = start;
     return reject(take_bad_entry(rest), error.what());

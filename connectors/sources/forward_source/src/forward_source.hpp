@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/listener/source.hpp>
 #include <sluice/plugin.hpp>
 
-#include "connectors/lib/listeners/listener.hpp"
 #include "entry.hpp"
 
 namespace sluice::forward_source {
 
 struct Settings : listeners::Settings {
+  Secret shared_key{};
   Size max_message_bytes{};
 
   static void bind(Binding<Settings>& b);
@@ -22,13 +23,14 @@ class ForwardSource final : public listeners::Listener {
                                           .summary = "Receives logs from Fluent Bit, Fluentd and Docker over the Forward protocol.",
                                           .max_batches_in_flight = 2,
                                           .node_local = true,
+                                          .can_wait = true,
                                           .drains = true,
                                           .records = {.kind = RecordKind::kObjects}};
 
   ForwardSource(const Config& settings, Context& context);
 
  private:
-  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) override;
 
   Entry entry_;
 };

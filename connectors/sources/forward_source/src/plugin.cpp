@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/listeners/codes.hpp"
+#include <sluice/listener/codes.hpp>
+
 #include "forward_source.hpp"
 
 SLUICE_PLUGIN("forward_source", SLUICE_SDK_VERSION, sluice::forward_source::ForwardSource);

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <sluice/line_decoder.hpp>
+#include <sluice/listener/session.hpp>
 
-#include "connectors/lib/listeners/session.hpp"
 #include "connectors/lib/readers/multiline.hpp"
 
 namespace sluice::lines_source {

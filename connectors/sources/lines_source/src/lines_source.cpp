@@ -44,7 +44,7 @@ LinesSource::LinesSource(const Config& settings, Context& context)
                 .has_udp = true},
                context) {}
 
-AppendResult LinesSource::emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) {
+AppendResult LinesSource::emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) {
   const std::string_view text = std::exchange(rest, {});
   const SourceRecord record{.key = frame.sender, .payload = text, .format = is_utf8(text) ? Format::kText : Format::kRaw};
   if (frame.flags == kTooLong) return writer.reject(record, "the line is longer than max_line_bytes, and only its start was kept");

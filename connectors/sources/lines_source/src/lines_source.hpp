@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/listener/source.hpp>
 #include <sluice/plugin.hpp>
 
-#include "connectors/lib/listeners/listener.hpp"
 #include "connectors/lib/readers/multiline.hpp"
 
 namespace sluice::lines_source {
@@ -35,7 +35,7 @@ class LinesSource final : public listeners::Listener {
   void poll(const PollRequest& request, SourceWriter& writer) override;
 
  private:
-  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) override;
 
   std::string split_from_;  // the sender of this poll's last split record
 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/listeners/codes.hpp"
+#include <sluice/listener/codes.hpp>
+
 #include "lines_source.hpp"
 
 constexpr sluice::Code kLinesSourceCodes[] = {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "connectors/lib/listeners/settings.hpp"
+#include <sluice/listener/settings.hpp>
 
 namespace sluice::syslog_source {
 

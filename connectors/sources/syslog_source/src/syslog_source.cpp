@@ -73,7 +73,7 @@ Format SyslogSource::decode(std::string_view& text, bool truncated) {
   return is_utf8(text) ? Format::kText : Format::kRaw;
 }
 
-AppendResult SyslogSource::emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) {
+AppendResult SyslogSource::emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) {
   const Header header("syslog.truncated", "true");
   const bool truncated = (frame.flags & kTruncated) != 0;
   std::string_view text = std::exchange(rest, {});

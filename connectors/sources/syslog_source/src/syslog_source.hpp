@@ -3,9 +3,9 @@
 
 #include <string>
 
+#include <sluice/listener/source.hpp>
 #include <sluice/plugin.hpp>
 
-#include "connectors/lib/listeners/listener.hpp"
 #include "framer.hpp"
 #include "settings.hpp"
 
@@ -27,7 +27,7 @@ class SyslogSource final : public listeners::Listener {
   void poll(const PollRequest& request, SourceWriter& writer) override;
 
  private:
-  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, SourceWriter& writer) override;
+  [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) override;
   // Converts the text to UTF-8 if it can, and returns its format. The text may then refer to `converted_`.
   [[nodiscard]] Format decode(std::string_view& text, bool truncated);
 

@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <condition_variable>
 #include <deque>
 #include <mutex>
 #include <utility>
 
 #include <sluice/context.hpp>
-
-#include "connectors/lib/listeners/session.hpp"
+#include <sluice/listener/session.hpp>
 
 namespace sluice::listeners {
+
+// Whether the sender has no way to learn that it must repeat the frame.
+[[nodiscard]] inline bool is_only_copy(const Frame& frame) {
+  return frame.acknowledgement.empty();
+}
 
 // The queue from the loop's thread to the worker. The loop bounds it by reading only while it has space.
 class Inbox {
@@ -44,6 +49,11 @@ class Inbox {
     for (Frame& frame : queue_) out.push_back(std::move(frame));
     queue_.clear();
     return std::exchange(bytes_, 0) >= max_bytes_;
+  }
+
+  [[nodiscard]] bool may_yield_only_copies() {
+    const std::scoped_lock lock(mutex_);
+    return !ended_ || std::ranges::any_of(queue_, is_only_copy);
   }
 
   // No `put` follows.

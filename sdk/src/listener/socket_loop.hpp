@@ -2,26 +2,15 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
-#include "connectors/lib/listeners/inbox.hpp"
-#include "connectors/lib/listeners/session.hpp"
-#include "connectors/lib/listeners/settings.hpp"
+#include <sluice/listener/source.hpp>
+
+#include "inbox.hpp"
 
 namespace sluice::listeners {
-
-// What distinguishes one listener from the others.
-struct Profile {
-  // Runs on the loop's thread, which can outlive the derived source, so it must own what it uses.
-  std::function<std::unique_ptr<Session>()> new_session{};
-  std::string received_help{};      // describes the counter messages_received, which counts frames
-  std::string prefix = "listener";  // of the codes and the stored state
-  std::string keepalive{};          // sent every five seconds to each sender that waits
-  bool has_udp = false;
-};
 
 struct Acknowledgement {
   std::uint64_t connection = 0;

@@ -7,6 +7,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace sluice::listeners {
@@ -40,17 +41,27 @@ class Session {
   Session& operator=(const Session&) = delete;
   virtual ~Session() = default;
 
-  // Throws ProtocolError, after which the session gets no further call.
+  // Throws ProtocolError, after which the session gets no further input.
   virtual void feed(std::string_view bytes, Frames& out) = 0;
-  // Marks the end of the stream. `clean` is false if the connection broke or a stop cut it off.
+  // Marks the end of the stream. `clean` is false if the connection broke or a stop cut it off. It must not throw.
   virtual void finish(bool /*clean*/, Frames& /*out*/) {}
-  // Called about once per second with the time since the last input.
+  // Called about once per second with the time since the last input. It may throw as `feed` does.
   virtual void idle(std::chrono::nanoseconds /*silence*/, Frames& /*out*/) {}
   // The only call for a datagram. It must not throw.
   virtual void datagram(std::string_view bytes, Frames& out) {
     feed(bytes, out);
     finish(/*clean=*/true, out);
   }
+  // The bytes that it holds of a frame. The loop limits their sum over all connections.
+  [[nodiscard]] virtual std::size_t unfinished_bytes() const { return 0; }
+  [[nodiscard]] std::string take_response() { return std::exchange(response_, {}); }
+
+ protected:
+  // Sends the bytes without waiting for the log, as in a handshake. The constructor may call it, and `feed`, also before it throws.
+  void respond(std::string_view bytes) { response_ += bytes; }
+
+ private:
+  std::string response_;
 };
 
 }  // namespace sluice::listeners

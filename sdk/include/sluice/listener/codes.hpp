@@ -14,8 +14,11 @@ inline constexpr Code kListenerCodes[] = {
      "net.core.rmem_max and `queue_bytes`. For a stop, check `shutdown_deadline`. Then run `sluice connector acknowledge`."},
     {"listener.listen", CodeKind::kRetry, "The port is in use or privileged, or `address` does not belong to this host."},
     {"listener.rejected", CodeKind::kInvalidInput,
-     "The source closed a connection, because the sender's TLS settings do not match, its input is not in the protocol, or a frame "
+     "The source closed a connection, because the sender's TLS settings do not match, its key is wrong, its input is not in the protocol, "
+     "or a frame "
      "exceeds a limit. The text names the sender and the cause."},
+    {"listener.silent", CodeKind::kRetry,
+     "A sender has connected but sent nothing. It may be idle, or wait for a handshake that the source is not set to start."},
     {"listener.tls", CodeKind::kInvalidInput,
      "The source cannot load a TLS file. Check that the files are readable PEM and belong together. `sluice reload` loads a renewed "
      "certificate."},

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/listeners/socket_loop.hpp"
+#include "socket_loop.hpp"
 
 #include <fmt/format.h>
 #include <linux/sock_diag.h>
@@ -39,6 +39,9 @@ constexpr std::chrono::milliseconds kDisconnectGrace(500);
 constexpr std::chrono::seconds kBacklogGrace(10);
 constexpr std::size_t kBacklogBytes = std::size_t{256} << 10;  // more in one kDisconnectGrace counts as a backlog
 constexpr std::size_t kUnsentBytesMax = std::size_t{1} << 20;
+constexpr std::size_t kUnfinishedBytesMax = std::size_t{128} << 20;  // of all connections
+constexpr std::size_t kSmallFrameBytes = std::size_t{64} << 10;
+constexpr std::chrono::seconds kSilenceLimit(10);
 constexpr unsigned kTicksPerKeepalive = 5;
 constexpr int kKeepaliveIdleSeconds = 120;
 constexpr std::string_view kTlsHello = "\x16\x03";
@@ -49,13 +52,16 @@ std::string sender_text(const asio::ip::address& address) {
 }
 
 struct Connection {
-  Connection(std::uint64_t number, tcp::socket accepted, std::string from, std::unique_ptr<Session> format)
-      : id(number), socket(std::move(accepted)), sender(std::move(from)), session(std::move(format)) {}
+  Connection(std::uint64_t number, tcp::socket accepted, std::string from)
+      : id(number), socket(std::move(accepted)), sender(std::move(from)) {}
 
   [[nodiscard]] bool has_backlog() const {
     error_code ignored;
     return session && (recent_bytes > kBacklogBytes || socket.available(ignored) > 0);
   }
+
+  // Whether the sender will repeat whatever is not read, as far as its frames so far show.
+  [[nodiscard]] bool repeats() const { return uses_acknowledgements && !sent_only_copies; }
 
   std::uint64_t id;
   tcp::socket socket;
@@ -64,8 +70,11 @@ struct Connection {
   std::string sender;
   std::unique_ptr<Session> session;  // null once reading has ended
   bool first_read = true;
-  bool holds_input = false;  // the last read waits for space in the inbox
+  bool holds_input = false;  // it waits for space in the inbox, or for memory
   bool uses_acknowledgements = false;
+  bool sent_only_copies = false;
+  bool silence_shown = false;
+  std::size_t unfinished_bytes = 0;
   std::size_t acknowledgements_due = 0;
   std::size_t recent_bytes = 0;
   Clock::time_point last_input = Clock::now();
@@ -112,13 +121,7 @@ class SocketLoop::Impl {
   }
 
   void resume() {
-    asio::post(io_, [this] {
-      while (!deferred_.empty() && !closing_ && inbox_.has_space()) {
-        const std::function<void()> action = std::move(deferred_.front());
-        deferred_.pop_front();
-        action();
-      }
-    });
+    asio::post(io_, [this] { run_deferred(); });
   }
 
   void acknowledge(std::vector<Acknowledgement> acknowledgements) {
@@ -138,18 +141,30 @@ class SocketLoop::Impl {
       if (acceptor_.is_open()) finish_accepting();
       for (auto next = connections_.begin(); next != connections_.end();) {
         const ConnectionPtr connection = next++->second;
-        if (connection->uses_acknowledgements) end_reading(*connection);
+        if (connection->repeats()) end_reading(*connection);
       }
       shut_down_connections(tcp::socket::shutdown_send);
       await_disconnects(Clock::now() + kBacklogGrace);
+      run_deferred();
     });
   }
 
  private:
+  // A stop reads despite a full inbox until it finds input to keep, because only a frame shows whether its sender uses acknowledgements.
+  [[nodiscard]] bool may_consume() { return !closing_ && (inbox_.has_space() || (finishing_ && !stop_kept_input_)); }
+
+  void run_deferred() {
+    while (!deferred_.empty() && may_consume()) {
+      const std::function<void()> action = std::move(deferred_.front());
+      deferred_.pop_front();
+      action();
+    }
+  }
+
   // Runs the action now if the inbox has space, and otherwise when it is its turn.
   template <typename Action>
   void when_inbox_has_space(Action action) {
-    if (deferred_.empty() && !closing_ && inbox_.has_space()) return action();
+    if (deferred_.empty() && may_consume()) return action();
     deferred_.emplace_back(std::move(action));
   }
 
@@ -199,17 +214,25 @@ class SocketLoop::Impl {
     profile_.new_session()->datagram({datagram_.data(), size}, frames_);
     const std::string sender = sender_text(udp_peer_.address());
     for (Frame& frame : frames_) frame.sender = sender;
-    inbox_.put(frames_);
+    fill_inbox();
   }
 
   void put_frames(Connection& connection) {
+    std::size_t acknowledged = 0;
     for (Frame& frame : frames_) {
       frame.connection = connection.id;
       frame.sender = connection.sender;
-      if (frame.acknowledgement.empty()) continue;
-      connection.uses_acknowledgements = true;
-      ++connection.acknowledgements_due;
+      if (!is_only_copy(frame)) ++acknowledged;
     }
+    connection.uses_acknowledgements = connection.uses_acknowledgements || acknowledged > 0;
+    connection.sent_only_copies = connection.sent_only_copies || acknowledged < frames_.size();
+    if (finishing_ && connection.repeats()) return frames_.clear();
+    connection.acknowledgements_due += acknowledged;
+    fill_inbox();
+  }
+
+  void fill_inbox() {
+    stop_kept_input_ = stop_kept_input_ || (finishing_ && !frames_.empty());
     inbox_.put(frames_);
   }
 
@@ -272,11 +295,11 @@ class SocketLoop::Impl {
     std::ignore = socket.set_option(tcp::no_delay(true), ignored);
     ::setsockopt(socket.native_handle(), IPPROTO_TCP, TCP_KEEPIDLE, &kKeepaliveIdleSeconds, sizeof kKeepaliveIdleSeconds);
     if (cut_off_) std::ignore = socket.shutdown(tcp::socket::shutdown_receive, ignored);
-    const auto connection =
-        std::make_shared<Connection>(++last_id_, std::move(socket), sender_text(peer.address()), profile_.new_session());
+    const auto connection = std::make_shared<Connection>(++last_id_, std::move(socket), sender_text(peer.address()));
+    if (!call_session(*connection, [&] { connection->session = profile_.new_session(); })) return;
     connections_.emplace(connection->id, connection);
     ++sessions_;
-    if (!tls_) return read(connection);
+    if (!tls_) return start(connection);
     connection->handshake_timer.expires_after(kHandshakeTimeout);
     connection->handshake_timer.async_wait([connection](error_code error) {
       if (!error && SSL_is_init_finished(connection->tls->native_handle()) == 0) std::ignore = connection->socket.close(error);
@@ -284,13 +307,18 @@ class SocketLoop::Impl {
     connection->tls.emplace(connection->socket, *tls_)
         .async_handshake(asio::ssl::stream_base::server, [this, connection](error_code error) {
           connection->handshake_timer.cancel();
-          if (!error) return read(connection);
+          if (!error) return start(connection);
           // A health check connects and leaves.
           if (error != asio::ssl::error::stream_truncated) {
             warn("rejected", fmt::format("the TLS handshake with {} failed: {}", connection->sender, error.message()));
           }
           end_reading(*connection);
         });
+  }
+
+  void start(const ConnectionPtr& connection) {
+    send_response(connection);
+    read(connection);
   }
 
   void read(const ConnectionPtr& connection) {
@@ -303,11 +331,37 @@ class SocketLoop::Impl {
         const bool is_valid = consume(*connection, {connection->buffer.data(), size});
         if (is_valid && error) connection->session->finish(clean, frames_);
         put_frames(*connection);
-        is_valid && !error ? read(connection) : end_reading(*connection);
+        send_response(connection);
+        if (!is_valid || error || (finishing_ && connection->repeats())) return end_reading(*connection);
+        set_unfinished(*connection, connection->session->unfinished_bytes());
+        read_or_wait(connection);
       });
     };
     if (connection->tls) return connection->tls->async_read_some(asio::buffer(connection->buffer), std::move(on_read));
     connection->socket.async_read_some(asio::buffer(connection->buffer), std::move(on_read));
+  }
+
+  [[nodiscard]] bool lacks_memory() const { return unfinished_bytes_ > kUnfinishedBytesMax; }
+
+  // When unfinished frames fill their memory, the large ones are completed one at a time.
+  void read_or_wait(const ConnectionPtr& connection) {
+    if (connection->unfinished_bytes <= kSmallFrameBytes || !lacks_memory()) return read(connection);
+    if (completing_ == 0) completing_ = connection->id;
+    if (completing_ == connection->id) return read(connection);
+    connection->holds_input = true;
+    awaiting_memory_.push_back(connection);
+  }
+
+  void set_unfinished(Connection& connection, std::size_t bytes) {
+    const std::size_t before = std::exchange(connection.unfinished_bytes, bytes);
+    unfinished_bytes_ = unfinished_bytes_ - before + bytes;
+    if (bytes >= before) return;
+    if (completing_ == connection.id) completing_ = 0;
+    for (const ConnectionPtr& waiting : std::exchange(awaiting_memory_, {})) {
+      waiting->holds_input = false;
+      waiting->last_input = Clock::now();
+      if (waiting->session) read_or_wait(waiting);
+    }
   }
 
   // Returns false if the connection must be closed.
@@ -317,13 +371,27 @@ class SocketLoop::Impl {
       warn("rejected", connection.sender + " uses TLS, but tls.cert_file is not set");
       return false;
     }
-    try {
+    return call_session(connection, [&] {
       connection.session->feed(bytes, frames_);
-    } catch (const ProtocolError& error) {
+      const bool has_inflated = connection.session->unfinished_bytes() > connection.unfinished_bytes + kSmallFrameBytes;
+      if (has_inflated && lacks_memory() && completing_ != connection.id) throw ProtocolError("no memory is left for its unfinished frame");
+    });
+  }
+
+  // Returns false if the connection must be closed. No exception of one session may end the loop's thread.
+  template <typename Call>
+  bool call_session(const Connection& connection, Call call) {
+    try {
+      call();
+    } catch (const std::exception& error) {
       warn("rejected", fmt::format("closed the connection of {}: {}", connection.sender, error.what()));
       return false;
     }
     return true;
+  }
+
+  void send_response(const ConnectionPtr& connection) {
+    if (const std::string response = connection->session->take_response(); !response.empty()) send(connection, response);
   }
 
   void send(const ConnectionPtr& connection, std::string_view bytes) {
@@ -348,6 +416,7 @@ class SocketLoop::Impl {
   void end_reading(Connection& connection) {
     if (!connection.session) return;
     connection.session.reset();
+    set_unfinished(connection, 0);
     if (--sessions_ == 0 && finishing_) timer_.cancel();
     release_if_complete(connection);
     end_inbox_if_complete();
@@ -361,13 +430,27 @@ class SocketLoop::Impl {
     accept();
   }
 
+  void notice_silence(Connection& connection) {
+    const Clock::duration silence = Clock::now() - connection.last_input;
+    const bool is_long = silence > kSilenceLimit;
+    if (is_long && connection.first_read && !profile_.silence_hint.empty() && !std::exchange(connection.silence_shown, true)) {
+      show(
+          {profile_.prefix + ".silent", "", Severity::kInfo, connection.sender + " has connected but sent nothing", profile_.silence_hint});
+    }
+    const bool is_valid = call_session(connection, [&] {
+      if (is_long && completing_ == connection.id && !awaiting_memory_.empty())
+        throw ProtocolError("it has stalled within a large frame, and other senders need the memory");
+      connection.session->idle(silence, frames_);
+    });
+    put_frames(connection);
+    if (!is_valid) end_reading(connection);
+  }
+
   void tick_connections() {
     const bool is_keepalive_due = ++ticks_ % kTicksPerKeepalive == 0 && !profile_.keepalive.empty();
-    for (const auto& [id, connection] : connections_) {
-      if (connection->session && !connection->holds_input) {
-        connection->session->idle(Clock::now() - connection->last_input, frames_);
-        put_frames(*connection);
-      }
+    for (auto next = connections_.begin(); next != connections_.end();) {
+      const ConnectionPtr connection = next++->second;
+      if (connection->session && !connection->holds_input) notice_silence(*connection);
       if (is_keepalive_due && (connection->holds_input || connection->acknowledgements_due > 0)) send(connection, profile_.keepalive);
     }
   }
@@ -398,10 +481,11 @@ class SocketLoop::Impl {
     context_.wake();
   }
 
-  void warn(std::string_view kind, const std::string& text) {
-    const std::string code = fmt::format("{}.{}", profile_.prefix, kind);
-    context_.set_condition({.code = code, .text = text});
-    warnings_[code] = Clock::now() + kWarningLifetime;
+  void warn(std::string_view kind, const std::string& text) { show({.code = fmt::format("{}.{}", profile_.prefix, kind), .text = text}); }
+
+  void show(const Condition& condition) {
+    context_.set_condition(condition);
+    warnings_[condition.code] = Clock::now() + kWarningLifetime;
   }
 
   const Settings& settings_;
@@ -419,9 +503,13 @@ class SocketLoop::Impl {
   std::uint64_t last_id_ = 0;
   std::size_t sessions_ = 0;  // the connections that are still read
   std::deque<std::function<void()>> deferred_;
+  std::size_t unfinished_bytes_ = 0;
+  std::uint64_t completing_ = 0;  // the connection that may read although memory is lacking, or 0
+  std::vector<ConnectionPtr> awaiting_memory_;
   unsigned ticks_ = 0;
   bool closing_ = false;
   bool finishing_ = false;
+  bool stop_kept_input_ = false;
   bool cut_off_ = false;  // the grace period for disconnecting is over
   bool accepting_ = false;
   udp::socket udp_{io_};

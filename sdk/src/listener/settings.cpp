@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/listeners/settings.hpp"
+#include <sluice/listener/settings.hpp>
 
 #include <arpa/inet.h>
 
