@@ -356,6 +356,18 @@ class Forward(Acknowledged):
                          [([tag, '{"trace":"a"}'] if n == 3 else [tag], time_us, row(n))
                           for tag in ("single", "array", "packed", "gzip") for n, time_us in enumerate(expected_us)])
 
+    def test_the_markers_of_a_group_are_no_events_and_its_entries_get_its_attributes(self):
+        self.listen({}, "batching.max_records = 1")
+        connection, group = self.open_socket(), {"resource": {"service.name": "shop"}}
+        start, end = [[event_time(2**32 - 1), {"schema": "otlp"}], group], [[event_time(2**32 - 2), {}], {}]
+        forward(connection, "t", [start, [[SECONDS, {"a": 1}], row(0)], [SECONDS, row(1)], end, [SECONDS, row(2)], start, end, start, [SECONDS, row(3)]])
+        forward(connection, "t", [[SECONDS, row(4)]])
+        forward(connection, "t", 2**32 - 1, group)
+        forward(connection, "t", 2**32 - 2, {})
+        within = {"group_attributes": group}
+        self.assertEqual([(self.row(record), [json.loads(header["value"]) for header in record["headers"][1:]]) for record in self.daemon.consume()],
+                         [(row(0), [{"a": 1} | within]), (row(1), [within]), (row(2), []), (row(3), [within]), (row(4), []), (group, [])])
+
     def test_values_keep_their_meaning(self):
         self.listen({})
         same = {"integers": [-1, -33, -129, -40_000, -2**63, 200, 70_000, 2**64 - 1], "floats": [0.1, 1e300], "text": 'a"\n\0😀' * 20_000,

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sluice/testing/source_driver.hpp>
+
 #include "forward_session.hpp"
 #include "forward_source.hpp"
 #include "msgpack.hpp"
@@ -39,6 +41,31 @@ TEST(ForwardSession, RefusesWhatIsNotTheProtocol) {
     EXPECT_THROW(ForwardSession(100).feed(stream, found), listeners::ProtocolError) << stream;
     EXPECT_TRUE(found.empty());
   }
+}
+
+TEST(ForwardSource, KeepsTheGroupOfEntriesThatAreRepeatedAfterANack) {
+  const std::string port = testing::adapter_variable("SLUICE_TEST_PORT");
+  testing::SourceOf<ForwardSource> source;
+  ASSERT_FALSE(source->open(R"({"port": )" + port + "}", std::nullopt));
+  const std::string entry = "\x92\x01\x80";
+  const int fd = listeners::send_to(static_cast<std::uint16_t>(std::stoi(port)),
+                                    "\x92\xa1t\x95\x92\xff\x81\xa1k\x07" + entry + entry + "\x92\xfe\x80" + entry);
+  const auto header_counts = [&](std::uint32_t max_records) {
+    std::vector<std::size_t> counts;
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
+    while (counts.empty() && std::chrono::steady_clock::now() < deadline) {
+      const testing::PollReport report = source->poll({.max_records = max_records});
+      for (const auto& record : report.records) counts.push_back(record.headers.size());
+    }
+    return counts;
+  };
+  EXPECT_EQ(header_counts(1), std::vector<std::size_t>{2});
+  EXPECT_FALSE(source->ack());
+  EXPECT_EQ(header_counts(9), (std::vector<std::size_t>{2, 1}));
+  EXPECT_FALSE(source->nack());
+  EXPECT_EQ(header_counts(9), (std::vector<std::size_t>{2, 1}));
+  EXPECT_FALSE(source->ack());
+  ::close(fd);
 }
 
 TEST(ForwardEntry, RefusesDeepNesting) {

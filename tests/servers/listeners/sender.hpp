@@ -17,6 +17,15 @@
 
 namespace sluice::listeners {
 
+// Returns the open socket.
+inline int send_to(std::uint16_t port, const std::string& bytes) {
+  const sockaddr_in to{.sin_family = AF_INET, .sin_port = htons(port), .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
+  const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
+  EXPECT_EQ(::connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
+  EXPECT_EQ(::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL), static_cast<ssize_t>(bytes.size()));
+  return fd;
+}
+
 // Sends all rows to each instance, once. `encode` returns the bytes for them, which must make `frames` frames.
 template <typename Source, std::string (*encode)(const std::vector<std::string>& rows), int frames>
 class Sender final : public testing::SourceSubjectOf<Source, testing::kNoFailures | testing::kNoHanging | testing::kNoUnreadable> {
@@ -29,11 +38,7 @@ class Sender final : public testing::SourceSubjectOf<Source, testing::kNoFailure
   }
   void wait_for_rows() override {
     if (this->host().metric("messages_received") > 0.0) return;
-    const sockaddr_in to{.sin_family = AF_INET, .sin_port = htons(port_), .sin_addr = {htonl(INADDR_LOOPBACK)}, .sin_zero = {}};
-    const int fd = ::socket(AF_INET, SOCK_STREAM, 0);
-    const std::string bytes = encode(rows());
-    EXPECT_EQ(::connect(fd, reinterpret_cast<const sockaddr*>(&to), sizeof to), 0);
-    EXPECT_EQ(::send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL), static_cast<ssize_t>(bytes.size()));
+    const int fd = send_to(port_, encode(rows()));
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
     while (this->host().metric("messages_received") < frames && std::chrono::steady_clock::now() < deadline) {
       std::this_thread::sleep_for(std::chrono::milliseconds(1));

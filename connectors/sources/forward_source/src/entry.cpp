@@ -24,6 +24,7 @@ constexpr std::uint64_t kSecondNs = 1'000'000'000;
 // Fluent Bit marks the start and the end of a group of entries with the 32-bit times -1 and -2.
 constexpr std::uint64_t kGroupEnd = 0xffff'fffe;
 constexpr std::uint64_t kGroupStart = 0xffff'ffff;
+constexpr std::size_t kGroupBytesMax = std::size_t{64} << 10;  // each of its entries repeats them
 
 std::optional<std::int64_t> microseconds(std::uint64_t seconds, std::uint64_t nanoseconds) {
   if (seconds >= kYear10000 || nanoseconds >= kSecondNs) return std::nullopt;
@@ -45,9 +46,14 @@ float float_of(const Token& token) {
   return std::bit_cast<float>(static_cast<std::uint32_t>(token.number));
 }
 
+bool is_time_of(std::uint64_t marker, const Token& token) {
+  if (token.kind == Kind::kExtension) return token.extension == 0 && token.bytes.size() == 8 && big_endian(token.bytes) >> 32U == marker;
+  const bool is_integer = token.kind == Kind::kUnsigned || token.kind == Kind::kSigned;
+  return is_integer && (token.number == marker || token.number == (marker | kGroupStart << 32U));
+}
+
 std::int64_t entry_time(const Token& token) {
   std::optional<std::int64_t> time = extension_time(token);
-  if (time && (big_endian(token.bytes) >> 32U == kGroupStart || big_endian(token.bytes) >> 32U == kGroupEnd)) return 0;
   if (token.kind == Kind::kNil || token.kind == Kind::kUnsigned || token.kind == Kind::kSigned) time = microseconds(token.number, 0);
   if (token.kind == Kind::kFloat || token.kind == Kind::kDouble) {
     const double seconds = token.kind == Kind::kFloat ? static_cast<double>(float_of(token)) : std::bit_cast<double>(token.number);
@@ -146,11 +152,14 @@ void write_value(const Token& token, std::string_view& input, JsonWriter& json, 
   }
 }
 
-void write_map(std::string_view& input, std::string& out) {
+void write_map(std::string_view& input, std::string& out, std::size_t depth, std::string_view group = {}) {
   const Token map = take_token(input);
   if (map.kind != Kind::kMap) throw ValueError("the entry's record or metadata is not a map");
   JsonWriter json(out, JsonWriter::Text::kUnchecked);
-  write_value(map, input, json, 0);
+  json.begin_object();
+  for (std::uint64_t i = 0; i < map.number; ++i) write_member(input, json, depth + 1);
+  if (!group.empty()) json.key("group_attributes").raw(group);
+  json.end_object();
 }
 
 bool is_pair(const Token& token) {
@@ -164,10 +173,19 @@ void Entry::take(std::string_view& input) {
   metadata.clear();
   if (!is_pair(take_token(input))) throw ValueError("the entry is not an array of a time and a record");
   const Token head = take_token(input);
-  time_us = entry_time(is_pair(head) ? take_token(input) : head);
-  if (is_pair(head)) write_map(input, metadata);
+  const Token time = is_pair(head) ? take_token(input) : head;
+  const bool starts_group = is_time_of(kGroupStart, time);
+  is_marker = starts_group || is_time_of(kGroupEnd, time);
+  if (is_marker) group.clear();
+  time_us = is_marker ? 0 : entry_time(time);
+  std::string_view empty_map = "\x80";
+  if (is_pair(head) || !group.empty()) write_map(is_pair(head) ? input : empty_map, metadata, 0, group);
   if (metadata == "{}") metadata.clear();
-  write_map(input, record);
+  write_map(input, record, starts_group ? 1 : 0);
+  if (!starts_group) return;
+  if (record.size() > kGroupBytesMax) throw ValueError("the attributes of a group are larger than 64 KiB");
+  group = record;
+  is_marker = !input.empty();  // alone in its request, it has no entry that could keep its attributes
 }
 
 }  // namespace sluice::forward_source

@@ -21,7 +21,7 @@ listeners::Profile profile_of(const Settings& settings) {
 }
 
 // Removes the first value, or everything if its end cannot be found.
-std::string_view take_bad_entry(std::string_view& entries) {
+std::string_view take_raw_entry(std::string_view& entries) {
   const std::string_view all = entries;
   try {
     return take_value(entries);
@@ -46,20 +46,39 @@ void Settings::bind(Binding<Settings>& b) {
 
 ForwardSource::ForwardSource(const Config& settings, Context& context) : Listener(settings, profile_of(settings), context) {}
 
+// After a nack, a frame can continue in the middle of a group.
+void ForwardSource::restore_group(std::string_view entries, std::string_view rest) {
+  std::string_view earlier = entries.substr(0, entries.size() - rest.size());
+  if (!earlier.empty() && (rest.data() == last_taken_.data() || rest.data() == last_taken_.data() + last_taken_.size())) return;
+  entry_.group.clear();
+  while (!earlier.empty()) {
+    std::string_view one = take_raw_entry(earlier);
+    try {
+      entry_.take(one);
+    } catch (const ValueError&) {
+      continue;  // it is a dead letter already
+    }
+  }
+}
+
 AppendResult ForwardSource::emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) {
   const Header tag("forward.tag", frame.label);
   const auto reject = [&](std::string_view bytes, std::string_view reason) {
     return writer.reject({.key = frame.sender, .payload = bytes, .headers = {&tag, 1}}, reason);
   };
   if (frame.flags == kOtherSignal) return reject(std::exchange(rest, {}), "the request has metrics or traces; send only logs over Forward");
+  restore_group(frame.bytes, rest);
   const std::string_view start = rest;
   try {
     entry_.take(rest);
     if (entry_.metadata.size() > kMetadataBytesMax) throw ValueError("the entry's metadata is larger than 1 MiB");
   } catch (const ValueError& error) {
     rest = start;
-    return reject(take_bad_entry(rest), error.what());
+    last_taken_ = take_raw_entry(rest);
+    return reject(last_taken_, error.what());
   }
+  last_taken_ = start.substr(0, start.size() - rest.size());
+  if (entry_.is_marker) return AppendResult::kOk;
   const std::array headers{tag, Header("forward.metadata", entry_.metadata)};
   // As a log's JSON line, the event keeps its tag beside a field of the same name.
   return writer.append({.key = frame.sender,

@@ -32,7 +32,10 @@ class ForwardSource final : public listeners::Listener {
  private:
   [[nodiscard]] AppendResult emit(const listeners::Frame& frame, std::string_view& rest, listeners::EventWriter& writer) override;
 
+  void restore_group(std::string_view entries, std::string_view rest);
+
   Entry entry_;
+  std::string_view last_taken_;  // the bytes of `entry_`
 };
 
 }  // namespace sluice::forward_source

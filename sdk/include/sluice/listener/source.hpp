@@ -57,8 +57,8 @@ class Listener : public Source {
  protected:
   Listener(Settings settings, Profile profile, Context& context);
 
-  // Appends or rejects the first event of `rest`, which is a non-empty end of the frame's bytes, and removes it from `rest`. The same
-  // event comes again after kFull or a nack.
+  // Appends, rejects or skips the first event of `rest`, which is a non-empty end of the frame's bytes, and removes it from `rest`. The
+  // same event comes again after kFull or a nack.
   [[nodiscard]] virtual AppendResult emit(const Frame& frame, std::string_view& rest, EventWriter& writer) = 0;
   [[nodiscard]] const Context& context() const { return context_; }
 
