@@ -71,10 +71,8 @@ def sluice_copy(build: Path, pattern: Path, directory: Path, job: ParseJob | Non
                   file_sink={"path": str(directory / "output"), "format": "raw"})
 
 
-def fluent_bit_copy(program: str, pattern: Path, directory: Path, job: ParseJob | None = None) -> AbstractContextManager[Running]:
-    (directory / "parsers.conf").write_text(f"[PARSER]\n    name lines\n    {job.fluent_bit_parser}\n" if job else "")
-    service, parsing = ("    parsers_file parsers.conf\n", f"    parser lines\n{job.fluent_bit_filters}") if job else ("", "")
-    output_format = "plain" if job else "template\n    template {log}"
+def fluent_bit(program: str, directory: Path, service: str, source: str, output_format: str, filters: str = "") -> AbstractContextManager[Running]:
+    """Writes one input to `output` through a filesystem buffer. `service` and `source` are further lines of [SERVICE] and [INPUT]."""
     (directory / "fluent-bit.conf").write_text(f"""[SERVICE]
     log_level error
     grace 1
@@ -82,14 +80,8 @@ def fluent_bit_copy(program: str, pattern: Path, directory: Path, job: ParseJob 
     storage.sync full
     storage.checksum on
 {service}[INPUT]
-    name tail
-    path {pattern}
-    read_from_head on
-    db positions.db
-    buffer_chunk_size 1M
-    buffer_max_size 1M
     storage.type filesystem
-{parsing}[OUTPUT]
+{source}{filters}[OUTPUT]
     name file
     match *
     path .
@@ -97,3 +89,17 @@ def fluent_bit_copy(program: str, pattern: Path, directory: Path, job: ParseJob 
     format {output_format}
 """)
     return run([program, "-q", "-c", "fluent-bit.conf"], directory)
+
+
+def fluent_bit_copy(program: str, pattern: Path, directory: Path, job: ParseJob | None = None) -> AbstractContextManager[Running]:
+    tail = f"""    name tail
+    path {pattern}
+    read_from_head on
+    db positions.db
+    buffer_chunk_size 1M
+    buffer_max_size 1M
+"""
+    if not job:
+        return fluent_bit(program, directory, "", tail, "template\n    template {log}")
+    (directory / "parsers.conf").write_text(f"[PARSER]\n    name lines\n    {job.fluent_bit_parser}\n")
+    return fluent_bit(program, directory, "    parsers_file parsers.conf\n", tail + "    parser lines\n", "plain", job.fluent_bit_filters)
