@@ -86,7 +86,7 @@ void write_otlp_message(const MessageView& message, unsigned depth, JsonWriter& 
   if (depth > kMessageDepthMax) throw_invalid("a value is nested too deeply for OTLP/JSON");
   json.begin_object();
   for (const Field& field : message.type().fields) {
-    if (!message.has(field)) continue;
+    if (!message.has(field) && depth > 0) continue;  // Fluent Bit refuses a request without its list
     json.key(camel_case(field.name));
     if (field.is(kRepeated)) json.begin_array();
     message.each(field, [&](const WireField& value) {

@@ -14,6 +14,7 @@
 #include <sluice/testing/plugin_subject.hpp>
 
 #include "connectors/lib/otlp/grpc.hpp"
+#include "connectors/lib/otlp/to_json.hpp"
 #include "export_response.hpp"
 
 namespace {
@@ -90,6 +91,10 @@ TEST(OtlpResponse, WithoutTrailersOnlyAGrpcMessageIsASuccess) {
   result.header_lines = "content-type: text/html\r\n";
   EXPECT_THROW(static_cast<void>(sluice::otlp_sink::read_grpc_response(result, 1)), sluice::ConnectorError);
   EXPECT_THROW(static_cast<void>(sluice::otlp_sink::read_http_response(result)), sluice::ConnectorError);
+}
+
+TEST(OtlpRequest, AnEmptyOneHasItsListInJson) {
+  EXPECT_EQ(sluice::otlp::to_otlp_json(sluice::otlp::kSignals.front().request, ""), R"({"resourceLogs":[]})");
 }
 
 TEST(OtlpResponse, ACompressedPartialSuccessIsRead) {
