@@ -484,6 +484,7 @@ class SocketLoop::Impl {
   void warn(std::string_view kind, const std::string& text) { show({.code = fmt::format("{}.{}", profile_.prefix, kind), .text = text}); }
 
   void show(const Condition& condition) {
+    if (condition.severity != Severity::kInfo && !warnings_.contains(condition.code)) context_.log(LogLevel::kWarn, condition.text);
     context_.set_condition(condition);
     warnings_[condition.code] = Clock::now() + kWarningLifetime;
   }

@@ -437,6 +437,7 @@ class Forward(Acknowledged):
         connection, pong, _ = self.shake_hands(catalogue.WRONG_PASSWORD)
         self.assertEqual((pong, connection.recv(1)), (["PONG", False, "shared_key mismatch", "", ""], b""))
         self.wait_for_error("shared_key differs")
+        self.daemon.wait_for_log("shared_key differs")
         self.open_socket().sendall(self.encode([row(0)]))
         self.wait_for_error("set the sender's shared_key")
         connection, pong, digest = self.shake_hands(catalogue.PASSWORD)
