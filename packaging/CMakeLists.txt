@@ -79,7 +79,7 @@ sluice_debian_package(sdk sluice-sdk libdevel "headers, libraries and templates 
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_DAEMON_PACKAGE_DEPENDS "passwd, tzdata, libgsf-1-114, libcurl4 (>= ${SLUICE_CURL_MINIMUM})")
 set(CPACK_DEBIAN_DAEMON_PACKAGE_SUGGESTS "python3-pip")  # for sluice-librdkafka
-set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev (>= ${SLUICE_CURL_MINIMUM}), zlib1g-dev, libgtest-dev, libgmock-dev")
+set(CPACK_DEBIAN_SDK_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), cmake (>= 3.25), libcurl4-openssl-dev (>= ${SLUICE_CURL_MINIMUM}), libssl-dev, zlib1g-dev, libgtest-dev, libgmock-dev")
 set(CPACK_DEBIAN_SDK_PACKAGE_SUGGESTS "python3, iproute2")  # for share/sluice/blog/check_post.py
 set(CPACK_DEBIAN_DAEMON_PACKAGE_CONTROL_EXTRA "${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst;${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
