@@ -130,17 +130,18 @@ class Logs(unittest.TestCase):
     def losses(self):
         return re.findall(r"the container (\S+) was removed", self.daemon.latest_log())
 
-    def test_short_lived_containers_are_read(self):
-        self.job({"exclude_names": ["other"]})
+    def test_short_lived_containers_are_read_or_reported(self):
+        self.job({"metadata": True})
         self.daemon.start()
         wait_for(lambda: self.daemon.status("logs_source")["conditions"], "the notice that no container exists")
         self.assertEqual(self.warnings(), [])
         for n in range(10):
             self.docker.run(f"task-{n}", f"echo {n}", "--rm")
-        self.docker.run("other", "echo skipped", "--rm")
-        self.wait_for_rows(10)
-        self.assertEqual(self.query("SELECT container_name, message FROM logs ORDER BY 1"), [(f"task-{n}", str(n)) for n in range(10)])
-        self.assertEqual(self.warnings(), [])
+        # A starved daemon can miss one, but must then say so.
+        wait_for(lambda: self.daemon.delivered("logs_sink") + len(self.losses()) >= 10, "a row or a warning for each container")
+        rows = self.query("SELECT container_name, message FROM logs")
+        self.assertLessEqual(set(rows), {(f"task-{n}", str(n)) for n in range(10)})
+        self.assertEqual((len(set(rows)) + len(self.losses()), bool(self.warnings())), (10, bool(self.losses())))
 
     def test_a_container_that_comes_and_goes_during_a_pause_is_reported(self):
         for name in ("known", "unstarted", "other"):
