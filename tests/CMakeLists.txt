@@ -10,6 +10,7 @@ add_test(NAME Style.DocumentationLinksResolve COMMAND Python3::Interpreter ${CMA
 add_test(NAME Style.PythonUsesTheTestKit COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/kit_test.py)
 add_test(NAME Style.NoCodeMatchesOwnWording COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/wording_test.py)
 add_test(NAME Style.NoConnectorJoinsJson COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/json_joining_test.py)
+add_test(NAME Style.WrappersForwardEveryCall COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/forwarding_test.py)
 add_test(NAME Style.PythonHasNoImportCycle COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/imports_test.py)
 add_test(NAME Style.CiSelectsSuites WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   COMMAND env PYTHONPATH=.ci ${Python3_EXECUTABLE} tests/unit/style/suites_test.py ${CMAKE_BINARY_DIR})
@@ -17,7 +18,7 @@ add_test(NAME Style.CiQueueKeepsARecord WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   COMMAND env PYTHONPATH=${CMAKE_SOURCE_DIR}/.ci ${Python3_EXECUTABLE} tests/unit/style/queue_test.py)
 add_test(NAME Style.AReleaseHasNoDueChecks WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
   COMMAND env PYTHONPATH=.ci ${Python3_EXECUTABLE} tests/unit/style/release_test.py ${CMAKE_BINARY_DIR})
-set_tests_properties(Style.CiQueueKeepsARecord Style.NoConnectorJoinsJson Style.PythonHasNoImportCycle Style.AReleaseHasNoDueChecks PROPERTIES LABELS "style")
+set_tests_properties(Style.CiQueueKeepsARecord Style.NoConnectorJoinsJson Style.PythonHasNoImportCycle Style.WrappersForwardEveryCall Style.AReleaseHasNoDueChecks PROPERTIES LABELS "style")
 set_tests_properties(Style.NoCodeMatchesOwnWording Style.PythonUsesTheTestKit Style.CiSelectsSuites Style.DocumentationLinksResolve Style.HoldsForTheWholeTree Style.ArchitectureTableIsTrue Style.GuideNamesTestsThatExist PROPERTIES LABELS "style")
 add_test(NAME Style.PureFoldersCallNothingElse
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/pure_symbols_test.py ${CMAKE_BINARY_DIR})

@@ -88,20 +88,6 @@ class RenamingTarget::Names {
   std::list<std::string> texts_;
 };
 
-template <typename Call>
-void RenamingTarget::with_reports(const Call& call) {
-  const auto pass_on = [&] {
-    for (auto& [table, reason] : target_.take_reports()) report_incomplete(std::move(table), std::move(reason));
-  };
-  try {
-    call();
-  } catch (const OutcomeError&) {
-    pass_on();
-    throw;
-  }
-  pass_on();
-}
-
 mirror::Table RenamingTarget::stored_table(const mirror::Table& table) const {
   return Names(*this, table).stored_table();
 }
@@ -115,13 +101,13 @@ void RenamingTarget::alter(const mirror::Table& table, const mirror::ColumnChang
   if (change.kind != Kind::kAdd) replace(stored.before.name);
   if (change.kind != Kind::kDrop) replace(stored.after.name);
   // A column can be renamed to its own replacement.
-  if (change.kind != Kind::kRename || stored.before.name != stored.after.name) target_.alter(names.stored_table(), stored);
+  if (change.kind != Kind::kRename || stored.before.name != stored.after.name) wrapped().alter(names.stored_table(), stored);
 }
 
 std::vector<mirror::StoredColumn> RenamingTarget::stored_columns(const mirror::Table& table) {
   const Names names(*this, table);
-  if (!names.replaces_any(table.columns)) return target_.stored_columns(table);
-  std::vector<mirror::StoredColumn> columns = target_.stored_columns(names.stored_table());
+  if (!names.replaces_any(table.columns)) return wrapped().stored_columns(table);
+  std::vector<mirror::StoredColumn> columns = wrapped().stored_columns(names.stored_table());
   for (mirror::StoredColumn& column : columns) column.name = names.source_name(column.name);
   return columns;
 }
@@ -129,29 +115,25 @@ std::vector<mirror::StoredColumn> RenamingTarget::stored_columns(const mirror::T
 void RenamingTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
   Names names(*this, table, operation.key);
   if (!names.replaces_any(table.columns) && !names.replaces_any(operation.key) && !names.replaces_any(operation.values))
-    return with_reports([&] { target_.write(table, operation); });
+    return ForwardingTarget::write(table, operation);
   const std::vector<Field> key = names.stored_fields(operation.key);
   const std::vector<Field> values = names.stored_fields(operation.values);
   mirror::RowOperation stored = operation;
   stored.key = key;
   stored.values = values;
-  with_reports([&] { target_.write(names.stored_table(), stored); });
-}
-
-void RenamingTarget::flush() {
-  with_reports([&] { target_.flush(); });
+  ForwardingTarget::write(names.stored_table(), stored);
 }
 
 mirror::RowPage RenamingTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
   const bool has_key = query.matches_key && !query.matches.empty();
   Names names(*this, table, has_key ? std::span<const Field>(query.matches.front()) : std::span<const Field>());
-  if (!table.columns.empty() && !names.replaces_any(table.columns)) return target_.read(table, query);
+  if (!table.columns.empty() && !names.replaces_any(table.columns)) return wrapped().read(table, query);
   std::vector<std::vector<Field>> matches;
   matches.reserve(query.matches.size());
   for (const std::vector<Field>& match : query.matches) matches.push_back(names.stored_fields(match));
   mirror::RowQuery stored = query;
   stored.matches = matches;
-  mirror::RowPage page = target_.read(names.stored_table(), stored);
+  mirror::RowPage page = wrapped().read(names.stored_table(), stored);
   for (mirror::StoredRow& row : page.rows) row.values = names.source_row(row.values);
   return page;
 }

@@ -13,18 +13,9 @@ TableColumn originals_of(const std::string& column) {
 
 }  // namespace
 
-TableTarget& TypedTarget::uncached() {
-  tables_.clear();
-  return target_;
-}
-
 const TypedTable& TypedTarget::typed(const Table& table) {
   if (const auto found = tables_.find(table.name); found != tables_.end()) return found->second;
-  return tables_.try_emplace(table.name, table, target_.stored_columns(table)).first->second;
-}
-
-void TypedTarget::collect_reports() {
-  for (auto& [table, reason] : target_.take_reports()) report_incomplete(std::move(table), std::move(reason));
+  return tables_.try_emplace(table.name, table, wrapped().stored_columns(table)).first->second;
 }
 
 std::vector<std::pair<std::string, std::string>> TypedTarget::take_all_reports() {
@@ -39,7 +30,7 @@ void TypedTarget::send(const Call& call) {
   try {
     call();
   } catch (...) {
-    static_cast<void>(target_.take_reports());
+    static_cast<void>(wrapped().take_reports());
     throw;
   }
 }
@@ -87,7 +78,7 @@ void TypedTarget::publish(const Table& staging, bool redefines) {
 bool TypedTarget::write_block(const Table& table, const RowOperation& first, const BlockRows& rows) {
   const TypedTable& found = typed(table);
   // The target decodes a block itself, and would read the bits 101 as a decimal number.
-  return !found.has_notation() && target_.write_block(found.table, first, rows);
+  return !found.has_notation() && wrapped().write_block(found.table, first, rows);
 }
 
 std::optional<std::string> TypedTarget::decode(const TypedTable& found, const RowOperation& operation) {
@@ -104,7 +95,7 @@ std::optional<std::string> TypedTarget::decode(const TypedTable& found, const Ro
 
 void TypedTarget::write(const Table& table, const RowOperation& operation) {
   const TypedTable* found = &typed(table);
-  if (found->columns.empty()) return send([&] { target_.write(table, operation); });
+  if (found->columns.empty()) return send([&] { wrapped().write(table, operation); });
   while (const auto column = decode(*found, operation)) {
     add_originals(table, *column);
     found = &typed(table);
@@ -115,16 +106,16 @@ void TypedTarget::write(const Table& table, const RowOperation& operation) {
   RowOperation decoded = operation;
   decoded.key = key_.fields();
   decoded.values = values_.fields();
-  send([&] { target_.write(found->table, decoded); });
+  send([&] { wrapped().write(found->table, decoded); });
 }
 
 void TypedTarget::flush() {
-  send([&] { target_.flush(); });
+  send([&] { wrapped().flush(); });
 }
 
 RowPage TypedTarget::read(const Table& table, const RowQuery& query) {
   const TypedTable& found = typed(table);
-  if (found.columns.empty()) return target_.read(table, query);
+  if (found.columns.empty()) return wrapped().read(table, query);
   std::deque<TypedFields> decoded;
   std::vector<std::vector<Field>> matches;
   const auto is_not_stored = [](const TypedFields::Misfit& misfit) { return misfit.changes_key() || !misfit.column->has_originals; };
@@ -138,7 +129,7 @@ RowPage TypedTarget::read(const Table& table, const RowQuery& query) {
   if (matches.empty() && !query.matches.empty()) return {};
   RowQuery typed_query = query;
   typed_query.matches = matches;
-  RowPage page = target_.read(found.table, typed_query);
+  RowPage page = wrapped().read(found.table, typed_query);
   restore_originals(found, checks_originals_, page);
   return page;
 }
