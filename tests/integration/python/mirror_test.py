@@ -82,6 +82,13 @@ class Binding(unittest.TestCase):
         self.mirror.write(batch, result)
         return result
 
+    def test_a_target_that_cannot_count_its_rows_may_have_more(self):
+        table = mirror.Table(name="items")
+        self.target.read = lambda *_: mirror.RowPage([mirror.StoredRow("{}")] * 2)
+        self.assertEqual([self.target.has_more_rows(table, count) for count in (1, 2)], [True, False])
+        self.target.atomicity = mirror.Atomicity.PER_TABLE
+        self.assertTrue(self.target.has_more_rows(table, 2))
+
     def test_types_and_values_arrive_exactly(self):
         self.assertEqual(self.write(insert(0), insert(1)).durable_next, 2)
         self.assertEqual(self.target.columns, {"items": {"id": Type("int32"), "price": Type("decimal", 9, 2)}})

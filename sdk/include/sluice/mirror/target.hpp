@@ -199,8 +199,8 @@ class Target {
   // Whether an upsert removes the values of the fields that it lacks.
   [[nodiscard]] virtual bool replaces_rows(const TargetName& /*target*/) { return false; }
 
-  // These two run for an existing table whose source table was renamed over that of `successor`.
-  [[nodiscard]] virtual bool has_more_rows(const TargetName& /*target*/, std::uint64_t /*count*/) { return false; }
+  // These two run for an existing table whose source table was renamed over that of `successor`, which is empty if it is unknown.
+  [[nodiscard]] virtual bool has_more_rows(const TargetName& /*target*/, std::uint64_t /*count*/) { return true; }
   // Drops the table, or returns why it stays, such as a view that reads it.
   [[nodiscard]] virtual std::string remove(const TargetName& /*target*/, const TargetName& /*successor*/) { return kCannotRemove; }
 };

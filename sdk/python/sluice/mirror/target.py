@@ -209,9 +209,9 @@ class TableTarget(abc.ABC):
         """Called only for a staging table, which may be missing."""
 
     def has_more_rows(self, table: Table, count: int) -> bool:
-        """Precedes `remove`. The default reads the rows, except with Atomicity.PER_TABLE, where a target that has `remove` must override it."""
+        """Precedes `remove`. The default reads the rows. With Atomicity.PER_TABLE it cannot, so the table stays unless the target overrides it."""
         if self.atomicity == Atomicity.PER_TABLE:
-            return False
+            return True
         cursor = ""
         while True:
             page = self.read(table, RowQuery(cursor=cursor, limit=1000))
