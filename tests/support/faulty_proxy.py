@@ -68,6 +68,7 @@ class FaultyProxy:
         self.forwarded = 0  # bytes in both directions
         self.broken = 0  # connections
         self.before_forwarding: Callable[[Link, bytes], object] = lambda link, data: None
+        self.rewrite: Callable[[bytes], bytes] = lambda data: data
         self.lock = threading.RLock()
 
     def __enter__(self) -> Self:
@@ -134,7 +135,7 @@ class FaultyProxy:
 
     def receive(self, link: Link, sender: socket.socket, chunks: queue.Queue[Chunk | None]) -> None:
         with contextlib.suppress(OSError):
-            while data := sender.recv(self.chunk_bytes):
+            while data := self.rewrite(sender.recv(self.chunk_bytes)):
                 with self.lock:
                     self.before_forwarding(link, data)
                     if not link.is_live:

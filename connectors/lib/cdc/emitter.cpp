@@ -204,10 +204,12 @@ bool Emitter::marks_end_of(const SnapshotProgress& snapshot) const {
   return (snapshot.reload && settings_.emits_markers()) || (snapshot.marks_end && !settings_.is_debezium()) || settings_.marks_ends();
 }
 
-void Emitter::marker(const EventTable& table, const Marker& marker, std::int64_t time_us) {
+void Emitter::marker(const EventTable& table, const Marker& marker, std::int64_t time_us, Vacancy vacancy) {
   if (!settings_.emits_markers() && marker.kind != Marker::Kind::kEnd) return;
   transaction_open_ = transaction_open_ || table.atomic;
-  source_.enqueue({.destination = table.destination, .timestamp_us = time_us, .headers = {{kMarkerHeader, marker.encode()}}});
+  Event out{.destination = table.destination, .timestamp_us = time_us, .headers = {{kMarkerHeader, marker.encode()}}};
+  if (vacancy != Vacancy::kDropped) out.headers.emplace_back(kVacatedHeader, header_of(vacancy));
+  source_.enqueue(std::move(out));
 }
 
 void Emitter::bulk(const EventTable& table, const BulkChange& change, std::int64_t commit, std::int64_t index, std::int64_t time_us) {

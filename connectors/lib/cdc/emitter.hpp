@@ -8,6 +8,7 @@
 
 #include <sluice/change/bulk_change.hpp>
 #include <sluice/change/table_info.hpp>
+#include <sluice/change/working_table.hpp>
 #include <sluice/context.hpp>
 
 #include "connectors/lib/cdc/capture_settings.hpp"
@@ -84,8 +85,8 @@ class Emitter {
   void row(const EventTable& table, const Change& change);
   // Call only if the settings emit truncates.
   void truncate(const EventTable& table, const Change& change, const Truncation& truncation);
-  // Call it for an end marker only if marks_end_of() says so.
-  void marker(const EventTable& table, const Marker& marker, std::int64_t time_us);
+  // Call it for an end marker only if marks_end_of() says so. Only a gone marker has a `vacancy`.
+  void marker(const EventTable& table, const Marker& marker, std::int64_t time_us, Vacancy vacancy = Vacancy::kDropped);
   // Call only if the settings emit bulk changes. EventTable::rows encodes the values. The default of a new column must be the first
   // record that has the column. The changes of a cascade precede the change of the rows that they reference.
   void bulk(const EventTable& table, const BulkChange& change, std::int64_t commit, std::int64_t index, std::int64_t time_us);

@@ -17,6 +17,7 @@ from sluice.mirror_conformance.job import Job, Product
 from sluice.mirror_conformance.processes import wait
 from sluice.mirror_conformance.sources import SOURCES
 from tests.support.command_line import BUILD, PROGRAM
+from tests.support.faulty_proxy import FaultyProxy
 
 ADAPTER, DIALECT = sys.argv[2:4]
 PATIENCE = 120
@@ -143,6 +144,117 @@ class Leftovers(unittest.TestCase):
         self.job.kill()
         self.job.start()
         self.converge(kept=[*kept, *others], warnings=kept)
+
+    def tune_source(self, old, new):
+        path = self.job.files["source"]
+        path.write_text(path.read_text().replace(old, new, 1))
+
+    def test_a_table_that_is_replaced_twice_unseen_leaves_no_copy(self):
+        self.create("users", "orders", "items", "archive")
+        self.job.start()
+        first = {"users": "users_new", "orders": "_alembic_tmp_orders", "items": "work"}
+        self.sql("".join(rebuild(table, working, "a") for table, working in first.items()))
+        self.converge()
+        self.job.kill()
+        self.sql("".join(replace(table, working) + rebuild(table, working, "b") + replace(table, working) for table, working in first.items()))
+        self.job.start()
+        # Only MySQL logs renames, and nothing else tells `work` from a table that was dropped.
+        unknown = ["work"] * (DIALECT == "postgres")
+        self.converge(kept=unknown, warnings=unknown)
+
+    def test_a_name_that_is_taken_and_left_before_its_snapshot_leaves_no_copy(self):
+        self.create("users")
+        self.sql(rebuild("users", "work", "a"))
+        self.job.start()
+        self.converge()
+        self.job.kill()
+        self.sql(replace("users", "work") + rebuild("users", "work", "b"))
+        # A MySQL source follows the statements in order.
+        with self.overtaking("work") if DIALECT == "postgres" else contextlib.nullcontext():
+            self.job.start()
+            self.eventually(lambda: "" if all(row.get("a") for row in self.destination.rows(self.copies()["users"])) else "no reload")
+            self.sql(replace("users", "work"))
+        self.converge()
+
+    def test_a_table_that_is_dropped_beside_a_migration_keeps_its_copy(self):
+        self.create("users", "users_archive", "users_roles_new")
+        self.job.start()
+        self.converge()
+        self.job.kill()
+        self.sql(rebuild("users", "users_new", "a") + replace("users", "users_new") + "DROP TABLE users_archive, users_roles_new;")
+        self.job.start()
+        dropped = ["users_archive", "users_roles_new"]
+        self.converge(kept=dropped, warnings=[] if DIALECT == "mysql" and ADAPTER in ("mysql", "postgres") else dropped)
+        self.assertEqual([len(list(self.destination.rows(self.copies()[name]))) for name in dropped], [2, 2])
+
+    def test_changes_during_a_snapshot_hide_no_foreign_row(self):
+        # Each new topic restarts the sink, which forgets its keys, so the table that must go is read last.
+        tables = {"plain": "stage", "used": "used_new", "whole": "whole_new"}
+        rows = ", ".join(f"({key}, 'a')" for key in range(100, 1000))
+        self.create(*tables)
+        self.sql("".join(f"CREATE TABLE {name} (id int PRIMARY KEY, v varchar(20)); INSERT INTO {name} VALUES {rows};" for name in tables.values()))
+        self.tune_source("plugin_config = {", 'rate_limit = { records_per_second = 200 }\nbatching = { max_records = 50 }\n'
+                                              'plugin_config = { snapshot_chunk_rows = 20,')
+        self.job.start()
+        changed = []
+
+        def change_during_snapshots():
+            states = self.job.status().source_states
+            for name in (name for name in tables.values() if states.get(name) == "snapshot"):
+                n = changed.count(name)
+                changed.append(name)
+                self.sql(f"INSERT INTO {name} VALUES ({-1 - n}, 'behind'), ({2000 + n}, 'ahead'); DELETE FROM {name} WHERE id IN ({100 + n}, {999 - n});"
+                         f"UPDATE {name} SET v = 'b' WHERE id = {500 + n}; UPDATE {name} SET id = id + 3000 WHERE id = {300 + n};")
+            return list(states.values()) == ["streaming"] * 2 * len(tables)
+
+        self.assertTrue(wait(change_during_snapshots, PATIENCE, 0.2))
+        self.assertEqual(set(changed), set(tables.values()))
+        self.converge()
+        kept = ["used_new", "stage"] if hasattr(self.destination, "insert") else []
+        for name in kept:
+            self.destination.insert(self.copies()[name])
+        self.sql("".join(replace(table, working) for table, working in tables.items() if kept or working != "stage"))
+        self.converge(kept=kept, warnings=kept)
+        for name in kept:
+            self.assertIn(99, [int(row["id"]) for row in self.destination.rows(self.copies()[name])])
+
+    def test_a_migration_that_overtakes_the_source_raises_no_error(self):
+        self.create("users")
+        table = "table_that_a_migration_is_changing"
+        with self.overtaking(table) as has_happened:
+            self.job.start()
+            self.converge()
+            self.create(table)
+            complaints = set()
+            self.assertTrue(wait(lambda: complaints.update(self.job.status().complaints) or has_happened(), PATIENCE, 0.05))
+            self.assertEqual(complaints | set(self.job.status().complaints), set())
+        self.converge()
+
+    @contextlib.contextmanager
+    def overtaking(self, table):
+        """The source finds the table in the middle of a migration. Yields whether it has done so."""
+        if DIALECT == "postgres":
+            # The failed ALTER PUBLICATION undoes the rename.
+            self.tune_source("plugin_config = {", 'plugin_config = { idle_interval = "200ms",')
+            self.sql(f"""CREATE FUNCTION overtake() RETURNS event_trigger LANGUAGE plpgsql
+                           AS $$ BEGIN ALTER TABLE IF EXISTS {table} RENAME TO elsewhere; END $$;
+                         CREATE EVENT TRIGGER overtake ON ddl_command_start WHEN TAG IN ('ALTER PUBLICATION') EXECUTE FUNCTION overtake();""")
+            yield lambda: table in self.job.status().source_states
+            self.sql("DROP EVENT TRIGGER overtake")
+            return
+        # MariaDB's window for error 1684 is too short to hit, so a statement of the same length raises it.
+        query, failed = f"SHOW INDEX FROM `{self.database}`.`{table}`".encode(), []
+        proxy = self.enterContext(FaultyProxy(chunk_bytes=1 << 20))
+        port = self.source.address.port
+        self.tune_source(f'"port" = {port}', f'"port" = {proxy.route(port)}')
+
+        def fail(data):
+            failed.extend([data] * data.count(query))
+            return data.replace(query, b"SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1684".ljust(len(query)))
+
+        unchanged, proxy.rewrite = proxy.rewrite, fail
+        yield lambda: len(failed) >= 10
+        proxy.rewrite = unchanged
 
     def test_a_derived_column_becomes_null_with_its_input(self):
         for directory in self.job.directory, self.job.files["sink"].parent:

@@ -6,6 +6,7 @@ sluice_python_test(Mongodb.types types_test.py PYTHON /usr/bin/python3
   WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 set(with_sdk PYTHON /usr/bin/python3 WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Mongodb.mirror mirror_test.py ${with_sdk})
+sluice_python_test(Mongodb.migrations migrations_test.py ${with_sdk})
 sluice_python_test(Mongodb.search search_test.py ${with_sdk})
 sluice_python_test(Mongodb.unique unique_test.py ${with_sdk})
 sluice_python_test(Mongodb.definitions definitions_test.py ${with_sdk})

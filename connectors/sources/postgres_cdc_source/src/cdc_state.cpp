@@ -132,6 +132,7 @@ void write_table_members(const TableState& table, JsonWriter& json) {
   if (table.omitted != TableState::Omitted::kNothing) json.key("omitted").number(static_cast<int>(table.omitted));
   if (table.repeats) json.key("repeats").boolean(true);
   if (table.swapped) json.key("swapped").boolean(true);
+  if (table.vacated) json.key("vacated").begin_array().string(table.vacated->schema).string(table.vacated->name).end_array();
   write_shape_members(*table.shape, json);
   table.losses.write_member(json);
   if (const Problem& trouble = table.trouble)
@@ -182,6 +183,10 @@ TableState decode_table(JsonValue entry) {
   table.omitted = static_cast<TableState::Omitted>(std::min<std::uint64_t>(optional_number(entry["omitted"]), 3));
   table.repeats = entry["repeats"].as_bool().value_or(false);
   table.swapped = entry["swapped"].as_bool().value_or(false);
+  if (entry["vacated"].exists()) {
+    const auto vacated = state_items(entry["vacated"], 2);
+    table.vacated = TableName{.schema = state_text(vacated[0]), .name = state_text(vacated[1])};
+  }
   table.losses = debezium::Losses::decode(entry);
   table.unsent = static_cast<TableState::Unsent>(std::min<std::uint64_t>(optional_number(entry["unsent"]), 3));
   if (entry["trouble"].exists()) {

@@ -76,6 +76,8 @@ struct TableState {
   Omitted omitted = Omitted::kNothing;
   bool swapped = false;  // see cdc::TableInfo
   bool repeats = false;  // only a migration caused the snapshot, and every row has had an event; see cdc::kRepeatHeader
+  // It has left this name while inherits_copy() held, and no marker has said so yet. The OID is 0.
+  std::optional<TableName> vacated = {};
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions
@@ -84,6 +86,8 @@ struct TableState {
   std::string encoded = {};
 
   [[nodiscard]] bool has_work() const { return step != Step::kStreaming || !keys.empty(); }
+  // It has taken another table's name, and its first snapshot has yet to replace that table's rows at the consumers.
+  [[nodiscard]] bool inherits_copy() const { return step == Step::kWaiting && reload && version == 0 && reason.empty(); }
   [[nodiscard]] cdc::SnapshotProgress progress() const {
     return {.waiting = step == Step::kWaiting,
             .reading = step == Step::kReading || step == Step::kEnding,

@@ -243,9 +243,10 @@ void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
                      .skipped = skipped});
 }
 
-void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
+void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp, cdc::Vacancy vacancy) {
   emitter_.marker(described(table, stamp),
-                  {kind, static_cast<std::int64_t>(stamp.position.lsn), static_cast<std::int64_t>(stamp.position.index)}, stamp.time_us);
+                  {kind, static_cast<std::int64_t>(stamp.position.lsn), static_cast<std::int64_t>(stamp.position.index)}, stamp.time_us,
+                  vacancy);
 }
 
 void EventWriter::bulk(TableLayout& table, cdc::BulkChange change, const Stamp& stamp) {

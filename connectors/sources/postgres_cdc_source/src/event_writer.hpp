@@ -68,7 +68,7 @@ class EventWriter {
   // Ends the transaction, if it had an event with an atomic stamp.
   void commit() { emitter_.commit(static_cast<std::int64_t>(state_.position.lsn)); }
   void resume_transaction() { emitter_.resume_transaction(); }
-  void marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp);
+  void marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp, cdc::Vacancy vacancy = cdc::Vacancy::kDropped);
   void bulk(TableLayout& table, cdc::BulkChange change, const Stamp& stamp);
 
   // The rest is for use between transactions.

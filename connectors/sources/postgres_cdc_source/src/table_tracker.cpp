@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/snapshot_reason.hpp"
+#include "vacated_names.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -171,6 +172,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
     return;
   state_.update(oid, [&](TableState& t) {
     t.swapped = t.swapped || (t.name != table->name && has_successor(t.name, *latest_));
+    if (t.name != table->name && t.inherits_copy() && !t.vacated) t.vacated = TableName{.schema = t.name.schema, .name = t.name.name};
     t.name = table->name;
     t.topic = table->name.topic(config_);
     t.entry = table->entry;
@@ -198,7 +200,10 @@ void TableTracker::advance() {
 void TableTracker::apply(const Observation& observation) {
   bool is_complete = true;
   const auto tables = state_.capture->tables;
+  const auto latest = latest_;
+  const VacatedNames vacated(*state_.capture, *latest);
   for (const auto& [oid, known] : tables) {
+    release_former_name(oid, vacated);
     Facts& facts = facts_[oid];
     if (facts.last_relation && observation.visibility.sees(*facts.last_relation)) facts.last_relation.reset();
     // The stream, or a later observation, knows more about the table than this one.
@@ -207,8 +212,9 @@ void TableTracker::apply(const Observation& observation) {
       is_complete = false;
     } else if (const auto table = observation.tables.find(oid); table != observation.tables.end()) {
       compare(*known, table->second, observation);
+      release_former_name(oid, vacated);
     } else if (!latest_->tables.contains(oid)) {
-      release(*known);
+      release(*known, vacated.of_released(*known));
     }
   }
   Exclusions excluded = state_.capture->excluded;
@@ -281,12 +287,22 @@ void TableTracker::excuse_vacuums(const Facts& facts, TableDefinition& table) {
   }
 }
 
-void TableTracker::release(const TableState& table) {
+void TableTracker::mark_gone(const TableName& name, cdc::Vacancy vacancy) {
+  TableLayout layout{.name = name, .format = RowFormat({}, sql_), .column_ids = {}};
+  events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp(), vacancy);
+}
+
+void TableTracker::release_former_name(Oid table, const VacatedNames& vacated) {
+  const auto known = state_.table(table);
+  if (!known->vacated) return;
+  if (const cdc::Vacancy vacancy = vacated.of_former_name(*known); vacancy != cdc::Vacancy::kDropped) mark_gone(*known->vacated, vacancy);
+  state_.update(table, [](TableState& t) { t.vacated.reset(); });
+}
+
+void TableTracker::release(const TableState& table, cdc::Vacancy vacancy) {
   context_.log(LogLevel::kInfo, fmt::format("table {} is no longer captured", table.name.label()));
-  if (table.version != 0 || table.step == Step::kStreaming) {
-    TableLayout layout{.name = table.name, .format = RowFormat({}, sql_), .column_ids = {}};
-    events_.marker(layout, cdc::Marker::Kind::kGone, events_.next_stamp());
-  }
+  const bool frees_copy = table.inherits_copy() && vacancy != cdc::Vacancy::kDropped;
+  if (table.version != 0 || table.step == Step::kStreaming || frees_copy) mark_gone(table.name, vacancy);
   if (consumers_have_rows(table)) events_.note_dropped(table.name);
   // No further snapshot can bring the missing rows, or tell the consumers about them.
   const bool is_unread = table.step != Step::kStreaming && table.shape && table.shape->key.empty();

@@ -12,6 +12,8 @@
 
 namespace sluice::postgres {
 
+class VacatedNames;
+
 inline constexpr std::size_t kQueuedKeysMax = 1000;
 
 // A Relation message, which describes a table as it was when the following changes were written.
@@ -120,7 +122,10 @@ class TableTracker {
   [[nodiscard]] std::vector<EnumColumn> enum_columns(Oid table, const Numbers& ids) const;
   void excuse_vacuums(const Facts& facts, TableDefinition& table);
   void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
-  void release(const TableState& table);
+  void mark_gone(const TableName& name, cdc::Vacancy vacancy);
+  // Sends the marker for TableState::vacated, if one is due.
+  void release_former_name(Oid table, const VacatedNames& vacated);
+  void release(const TableState& table, cdc::Vacancy vacancy);
   [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);
   // Adds the attributes that the stream omits. Returns the latest observation's types, or null if that is older than the transaction.
   [[nodiscard]] std::shared_ptr<ColumnTypes> complete_columns(std::vector<SourceColumn>& columns, Oid table, Transaction transaction);

@@ -111,7 +111,7 @@ struct TrackedTable {
   bool began_with_rows = false;   // it began without a snapshot, in a target that had such rows
 
   std::set<std::string, std::less<>> derived = {};  // the fields that its rows have had beside `columns`, such as those of a transform
-  // The most rows that the sink's writes can have left in the target. It is -1 if the sink has not counted them all.
+  // The rows that the sink has surely left in the target, and so the most that it may drop with the table. It is -1 if they are unknown.
   std::int64_t rows_max = -1;
   std::int64_t staged_rows_max = -1;  // the same for the staging table
   std::int64_t counted_commits = 0;   // since the last snapshot

@@ -55,6 +55,7 @@ class Engine::Impl {
   UntrackedEvents untracked;
   MirrorStatus status{context, options};
   LossLog losses{context};
+  RowCounter counter{context};
   std::string job;
   std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
   std::set<std::string> failed_queues;                 // whose last transaction has failed, and may have committed
@@ -65,7 +66,13 @@ class Engine::Impl {
 MirrorTransaction::Parts Engine::Impl::begin(Backend backend) {
   backend.store.begin();
   backend.target.start_attempt();
-  return {.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .losses = losses, .job = job};
+  return {.target = backend.target,
+          .store = backend.store,
+          .options = options,
+          .decoder = decoder,
+          .losses = losses,
+          .counter = counter,
+          .job = job};
 }
 
 void Engine::Impl::note_commit(Backend backend, const std::string& topic, const std::string& queue, MirrorTransaction::Result& result) {
@@ -168,6 +175,7 @@ void Engine::assign(Store& store, std::string job, const std::vector<std::string
   };
   if (!impl_->options.apply_truncates) edit_tables(store, replaces, [](TrackedTable& table) { table.merges = true; });
   const std::set<std::string> assigned(topics.begin(), topics.end());
+  impl_->counter.forget_topics(assigned);
   for (const auto& [key, table] : TableStore(store).list()) {
     if (assigned.contains(table.topic)) impl_->show(key, table);
   }

@@ -27,6 +27,24 @@ TrackedTable retired_like(const TrackedTable& table, const TargetName& target, s
 
 }  // namespace
 
+cdc::Vacancy MirrorTransaction::Event::vacancy() const {
+  return marker == cdc::Marker::Kind::kGone ? cdc::vacancy_of(header_or_empty(record, cdc::kVacatedHeader)) : cdc::Vacancy::kDropped;
+}
+
+// The copy under the marker's name can be that of an earlier table, which has left it to a successor that never began a snapshot.
+void MirrorTransaction::route_vacated(const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  const auto is_concerned = [&](const TrackedTable& table) {
+    if (table.connector != info.connector || table.origin != info.origin || table.is_foreign_to(parts_.job)) return false;
+    if (!table.retired) return table.id == info.id || table.source == info.label();
+    return table.source == info.label() && !table.identity.empty() && !table.columns.empty();
+  };
+  for (const auto& [key, listed] : tables_.current("")) {
+    if (!is_concerned(listed) || (retrying_ && key != run_.key)) continue;
+    if (TrackedTable& table = tables_.lock(key); is_concerned(table)) dispatch(key, table, nullptr, event);
+  }
+}
+
 // Keeps the last name of a source table that has no row of its own, so that retire_if_renamed skips the lagging topic of an earlier name.
 // A target has a fixed number of such rows, because an application may replace its table every hour.
 void MirrorTransaction::remember_last_name(const TrackedTable& table) {

@@ -36,7 +36,7 @@ Mark Marks::columns_changed(Copy copy) {
 }
 
 Mark Marks::left_over(Copy copy, std::string_view reason) {
-  std::string text = fmt::format("{} was renamed over another table, and its old copy stays: {}", copy.source, reason);
+  std::string text = fmt::format("{} is gone after a migration at the source, and its copy stays: {}", copy.source, reason);
   return {.copy = std::move(copy), .code = kDroppedCode, .text = std::move(text)};
 }
 

@@ -82,7 +82,7 @@ MirrorTransaction::MirrorTransaction(const Parts& parts, Remedies& remedies)
       remedies_(remedies),
       tables_(parts.store),
       queues_(parts.store),
-      mirror_(target_, parts.options, tables_, queues_, parts.losses, remedies.care == Care::kFast) {}
+      mirror_(target_, parts.options, tables_, queues_, parts.losses, parts.counter, remedies.care == Care::kFast) {}
 
 const EventSource* MirrorTransaction::source_of(const Record& record) {
   const std::string_view table = header_or_empty(record, cdc::kTableHeader);
@@ -252,7 +252,8 @@ const MirrorTransaction::Route& MirrorTransaction::find_route(const Event& event
 // that if the source lags. Returns the target of the new name.
 std::optional<TargetName> MirrorTransaction::replaced_target(const Event& event) {
   const cdc::TableInfo& info = event.source.info;
-  if (event.marker != MarkerKind::kGone || info.swapped || !mirror_.replaces(info)) return std::nullopt;
+  if (event.marker != MarkerKind::kGone || event.vacancy() != cdc::Vacancy::kDropped || info.swapped || !mirror_.replaces(info))
+    return std::nullopt;
   TargetName target = target_.name_of(source_name(info, event.topic));
   const TrackedTable& owner = tables_.lock(target.label());
   const bool is_replaced = !owner.identity.empty() && owner.source == info.label() && owner.id != info.id;
@@ -265,6 +266,7 @@ void MirrorTransaction::route_marker(const Event& event) {
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
   if (!retrying_ && event.marker != MarkerKind::kEnd && event.marker != MarkerKind::kMerge)
     target_.note_marker(info, event.marker, event.source.columns);
+  if (event.vacancy() != cdc::Vacancy::kDropped) return route_vacated(event);
   const TrackedTables tables = tables_.current(info.id);
   const std::optional<TargetName> replaced = replaced_target(event);
   if (replaced && std::ranges::none_of(tables, [&](const auto& entry) { return owned(entry.second); })) {
@@ -493,9 +495,10 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change, block_);
   const std::optional<TargetName> replaced = table.refused || table.source == info.label() ? std::nullopt : replaced_target(event);
   if (replaced && (mirror_.remove_replaced(table, *replaced) || target_.inspect(table.target).identity.empty())) table.columns.clear();
+  if (!table.refused && event.vacancy() != cdc::Vacancy::kDropped) mirror_.remove_vacated(table, event.vacancy());
   if (!table.refused) target_.note_abandoned(table);
   mirror_.release(table);
-  if (table.topic != event.topic) supersede_topics(table, event.record, event.topic, info);
+  if (table.topic != event.topic && table.id == info.id) supersede_topics(table, event.record, event.topic, info);
 }
 
 BulkEvent MirrorTransaction::bulk_event(const Event& event) const {

@@ -35,6 +35,7 @@ class MirrorTransaction {
     const EngineOptions& options;
     ChangeDecoder& decoder;
     LossLog& losses;
+    RowCounter& counter;
     std::string_view job;
   };
   struct Result {
@@ -92,6 +93,7 @@ class MirrorTransaction {
     std::optional<Outcome> error = {};  // the payload cannot be decoded
 
     [[nodiscard]] bool truncates() const { return change != nullptr && change->operation == ChangeOperation::kTruncate; }
+    [[nodiscard]] cdc::Vacancy vacancy() const;
     [[nodiscard]] bool may_erase_rows() const { return source.info.version != 0 || truncates(); }
   };
 
@@ -101,6 +103,7 @@ class MirrorTransaction {
   [[nodiscard]] const Route& find_route(const Event& event);
   void route(const Event& event);
   void route_marker(const Event& event);
+  void route_vacated(const Event& event);
   [[nodiscard]] std::optional<TargetName> replaced_target(const Event& event);
   void remember_last_name(const TrackedTable& table);
   void note_failover(const cdc::TableInfo& info, std::string_view topic);

@@ -17,8 +17,15 @@ using cdc::Phase;
 
 namespace {
 
-// A count makes each commit store the table's state, so it lasts only about as long as a migration takes to fill a new table.
-constexpr std::int64_t kCountedCommitsMax = 1000;
+constexpr const char* kMayHaveForeignRows = "it may have rows that the mirror did not write";
+
+// Returns why the table may have other rows than the `count` that the sink has left in it, or null. Fewer rows prove the count wrong.
+const char* doubt_about_rows(Target& target, const TargetName& table, std::int64_t count) {
+  const auto exceeds = [&](std::int64_t rows) { return target.has_more_rows(table, static_cast<std::uint64_t>(rows)); };
+  if (count >= 0 && exceeds(count)) return kMayHaveForeignRows;
+  if (count == 0 || (count > 0 && exceeds(count - 1)) || !exceeds(0)) return nullptr;
+  return "the sink cannot tell whether it wrote all its rows";
+}
 
 // A target column that outlives its source column keeps its values, which are wrong for a new column of the same name.
 void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before, const std::vector<TrackedColumn>& after, bool refills) {
@@ -133,6 +140,20 @@ bool TableMirror::remove_replaced(TrackedTable& table, const TargetName& success
   const std::string other = target_.inspect(successor).identity;
   // Two names may be aliases of one table.
   if (identity.empty() || other.empty() || (identity == other && identity != TableFacts().identity)) return false;
+  return remove_copy(table, identity, successor);
+}
+
+void TableMirror::remove_vacated(TrackedTable& table, cdc::Vacancy vacancy) {
+  const std::string identity = target_.inspect(table.target).identity;
+  if (!identity.empty() && vacancy == cdc::Vacancy::kUnknown) {
+    table.left_over = "the source cannot tell whether the table was renamed over another or dropped";
+  } else if (identity.empty() || remove_copy(table, identity, /*successor=*/{})) {
+    table.columns.clear();
+    table.left_over.clear();
+  }
+}
+
+bool TableMirror::remove_copy(TrackedTable& table, const std::string& identity, const TargetName& successor) {
   stop_staging(table);
   require_key(table);
   // The sink has written no row of a table that someone has created again.
@@ -141,10 +162,10 @@ bool TableMirror::remove_replaced(TrackedTable& table, const TargetName& success
     table.left_over = "`apply_truncates` is off";
   } else if (!options_.rename_tables) {
     table.left_over = "the sink's settings leave migrations to you";
-  } else if (table.began_with_rows || merges(table) ||
-             target_.has_more_rows(table.target, static_cast<std::uint64_t>(std::max<std::int64_t>(rows_max, 0)))) {
-    table.left_over =
-        rows_max < 0 ? "the sink cannot tell whether it wrote all its rows" : "it may have rows that the mirror did not write";
+  } else if (table.began_with_rows || merges(table)) {
+    table.left_over = kMayHaveForeignRows;
+  } else if (const char* const doubt = doubt_about_rows(target_, table.target, rows_max)) {
+    table.left_over = doubt;
   } else {
     table.left_over = target_.remove(table.target, successor);
   }
@@ -197,8 +218,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
   // Changes are applied only to rows that were right before.
   table.frozen = table.reloading && (previous.frozen || previous.retired || previous.id != table.id || !previous.held.empty());
-  table.counted_commits = 0;
-  (table.reloading ? table.staged_rows_max : table.rows_max) = 0;
+  counter_.begin(table, source.info);
   if (table.reloading) {
     table.loading = false;
     target_.begin_staging(table);
@@ -211,11 +231,12 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
 void TableMirror::end(TrackedTable& table, const EventSource& source) {
   require_key(table);
   table.loading = false;
-  if (!table.reloading) return;
+  if (!table.reloading) return counter_.end(table);
   follow(table, source, Refill::kNone);
   target_.finish_staging(table);
   table.identity = target_.inspect(table.target).identity;  // the staging table may have taken its place
   table.rows_max = std::exchange(table.staged_rows_max, -1);
+  counter_.end(table);
   table.reloading = false;
   table.frozen = false;
   if (!table.needs_another_reload()) table.incomplete.clear();
@@ -247,6 +268,7 @@ void TableMirror::release(TrackedTable& table) {
 
 void TableMirror::stop_staging(TrackedTable& table) {
   if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
+  counter_.forget_keys(table);
   table.staged_rows_max = -1;
 }
 
@@ -281,11 +303,14 @@ bool TableMirror::write_bulk(TrackedTable& table, const EventSource& source, Bul
     target_.note_ignored_truncate(table, event.offset);
     return true;
   }
+  const bool removes_rows = change.kind != cdc::BulkChange::Kind::kUpdate;
   auto operation = bulk_planner_.plan(table, std::move(change), event.was_queued);
   if (!operation) return false;
   operation->source_columns = event.source_columns;
   operation->id = std::move(event.id);
   operation->offset = event.offset;
+  counter_.forget_keys(table);
+  if (removes_rows) table.rows_max = table.staged_rows_max = -1;
   const auto write = [&](bool staging) {
     return target_.write_bulk(*operation, {.staging = staging, .optimistic = optimistic_, .atomic = source.info.atomic});
   };
@@ -317,8 +342,8 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   const bool is_new_row =
       change->expect_new && !change->changes_key && !table.reloading && (!change->is_snapshot_row || (table.loading && replaces(info)));
   if (live || staged) derived_.complete(table, source.columns, *change, is_new_row);
-  if (block.rows != nullptr && optimistic_ && (live || staged) && represents_block(*change, *block.rows))
-    return write_block(table, *change, block, staged);
+  if (block.rows != nullptr && optimistic_ && (live || staged) && !counter_.needs_rows(table) && represents_block(*change, *block.rows))
+    return write_block(table, info, *change, block, staged);
   if (live && staged) {
     RowChange copy = *change;
     write(table, info, copy, /*staging=*/false);
@@ -326,37 +351,28 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (live || staged) write(table, info, *change, staged);
 }
 
-void TableMirror::count_rows(TrackedTable& table, const RowChange& change, bool staging, std::int64_t rows) {
-  std::int64_t& count = staging ? table.staged_rows_max : table.rows_max;
-  if (count < 0) return;
-  const std::int64_t before = count;
-  if (change.operation == ChangeOperation::kTruncate) {
-    count = 0;
-  } else if (change.operation == ChangeOperation::kDelete) {
-    if (!change.row_may_be_missing && count > 0) --count;
-  } else if (change.row_may_be_missing || (change.expect_new && !change.changes_key)) {
-    count += rows;
-  }
-  if (count == before || table.loading || table.reloading || change.is_snapshot_row || !counted_.insert(&table).second) return;
-  if (++table.counted_commits > kCountedCommitsMax) count = -1;
+void TableMirror::count_rows(TrackedTable& table, const cdc::TableInfo& info, const RowChange& change, bool staging, std::int64_t rows) {
+  if (!counter_.count(table, info, change, staging, rows) || table.loading || table.reloading || change.is_snapshot_row) return;
+  if (counted_.insert(&table).second) counter_.count_commit(table, info);
 }
 
 void TableMirror::write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
-  count_rows(table, change, staging);
   address_to_target(table, change);
   const Target::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
   const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
   if (auto removal = filling ? split_key_change(change) : std::nullopt) {
+    count_rows(table, info, *removal, staging);
     target_.write(table.target, *removal, options);
   } else if (filling && change.operation == ChangeOperation::kUpsert && !change.expect_new) {
     // The snapshot brings a missing row. Inserting it now would make the bulk load of its chunk fail.
     change.operation = ChangeOperation::kUpdate;
   }
+  count_rows(table, info, change, staging);
   target_.write(table.target, change, options);
 }
 
 // Only blocks defer the key. They have passed no transform that could merge keys, and no node of an older release can take over from here.
-void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging) {
+void TableMirror::write_block(TrackedTable& table, const cdc::TableInfo& info, RowChange& first, OfferedBlock& block, bool staging) {
   if (std::exchange(table.may_defer_key, false) && target_.defer_key(table)) {
     table.key_deferred = true;
     table.revision = target_.inspect(table.target).revision;
@@ -366,7 +382,7 @@ void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBloc
   last.index = static_cast<std::int64_t>(index_of_row(*block.rows, block.rows->count - 1));
   const Target::WriteOptions options{.staging = staging, .optimistic = true, .may_repeat = table.key_deferred && !staging};
   if (target_.write_block(table.target, first, *block.rows, options)) block.last_written = last;
-  count_rows(table, first, staging, block.last_written ? block.rows->count : 1);
+  count_rows(table, info, first, staging, block.last_written ? block.rows->count : 1);
 }
 
 bool TableMirror::merges(const TrackedTable& table) {
@@ -412,6 +428,7 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
   require_key(table);
   derived_.forget(table);
+  if (replaced) counter_.forget_keys(table);
   if (state.identity.empty() && replaces(source.info)) table.rows_max = table.counted_commits = 0;
 
   std::vector<TrackedColumn> before = table.columns;

@@ -5,12 +5,14 @@
 #include <set>
 #include <string>
 
+#include <sluice/change/working_table.hpp>
 #include <sluice/mirror/engine.hpp>
 
 #include "bulk_plan.hpp"
 #include "derived_columns.hpp"
 #include "loss_log.hpp"
 #include "record_queues.hpp"
+#include "row_counter.hpp"
 #include "table_store.hpp"
 #include "uncommitted_effects.hpp"
 
@@ -39,8 +41,9 @@ struct OfferedBlock {
 // Applies events to target tables within one transaction, and keeps their TrackedTable in step.
 class TableMirror {
  public:
-  TableMirror(Target& target, const EngineOptions& options, TableStore& tables, RecordQueues& queues, LossLog& losses, bool optimistic)
-      : target_(target), options_(options), tables_(tables), queues_(queues), losses_(losses), optimistic_(optimistic) {}
+  TableMirror(Target& target, const EngineOptions& options, TableStore& tables, RecordQueues& queues, LossLog& losses, RowCounter& counter,
+              bool optimistic)
+      : target_(target), options_(options), tables_(tables), queues_(queues), losses_(losses), counter_(counter), optimistic_(optimistic) {}
 
   // Whether a snapshot replaces the target's rows. If not, no event may be skipped in favour of one.
   [[nodiscard]] bool replaces(const cdc::TableInfo& info) const { return options_.apply_truncates && info.markers; }
@@ -54,6 +57,8 @@ class TableMirror {
   // The source has renamed the table over the one that `successor` mirrors. Drops the table's target, or sets TrackedTable::left_over.
   // Returns whether it has dropped it.
   bool remove_replaced(TrackedTable& table, const TargetName& successor);
+  // Like remove_replaced, for a marker with cdc::kVacatedHeader.
+  void remove_vacated(TrackedTable& table, cdc::Vacancy vacancy);
   // The events of this name are skipped in favour of the table's later name.
   void skip_name(const TrackedTable& table);
   // The table is held, and the event goes to its queue.
@@ -67,6 +72,8 @@ class TableMirror {
 
   void take_over_old_name(TrackedTable& table, bool was_swapped);
   void release_old_name(const TrackedTable& table, bool was_swapped);
+  // The rest of remove_replaced, for a target that exists with this identity.
+  bool remove_copy(TrackedTable& table, const std::string& identity, const TargetName& successor);
   [[nodiscard]] bool has_moved(const TrackedTable& old, const TrackedTable& table);
   // Whether another source table has the same target.
   [[nodiscard]] bool merges(const TrackedTable& table);
@@ -77,9 +84,9 @@ class TableMirror {
   void follow_columns(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
   // Keeps TrackedTable::rows_max true to a change, which stands for `rows` like it.
-  void count_rows(TrackedTable& table, const RowChange& change, bool staging, std::int64_t rows = 1);
+  void count_rows(TrackedTable& table, const cdc::TableInfo& info, const RowChange& change, bool staging, std::int64_t rows = 1);
   void write(TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
-  void write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging);
+  void write_block(TrackedTable& table, const cdc::TableInfo& info, RowChange& first, OfferedBlock& block, bool staging);
   // Call before anything but a snapshot row changes the table.
   void require_key(TrackedTable& table, bool discards_rows = false);
 
@@ -89,6 +96,7 @@ class TableMirror {
   TableStore& tables_;
   RecordQueues& queues_;
   LossLog& losses_;
+  RowCounter& counter_;
   const bool optimistic_;
   BulkPlanner bulk_planner_{tables_};
   DerivedColumns derived_{target_};

@@ -107,7 +107,8 @@ void Capture::list_collections() {
   catalog_ = database_->catalog();
   listed_at_ = time;
   next_listing_ns_ = context_.monotonic_ns() + kListingSpacingNs;
-  events_.follow(catalog_);
+  departures_.begin_listing(events_.state());
+  events_.follow(catalog_, [&](const std::string& name) { return departures_.vacancy(events_.state(), catalog_, time, name); });
   show_status();
 }
 
@@ -145,12 +146,12 @@ void Capture::fill(const PollRequest& request) {
       lookups_.empty() ? finish_batch() : lookups_.serve_some(*database_, events_);
       continue;
     }
-    if (context_.monotonic_ns() >= next_listing_ns_) list_collections();
+    if (context_.monotonic_ns() >= next_listing_ns_ || departures_.is_due(events_.state())) list_collections();
     if (next_snapshot()) {
       context_.monotonic_ns() >= next_changes_ns_ ? read_changes(kBusyStreamWait, request.max_records) : read_snapshot();
       continue;
     }
-    has_read_all_ = context_.is_one_off() && events_.state().through >= started_at_ && repairs_.empty();
+    has_read_all_ = context_.is_one_off() && events_.state().through >= started_at_ && repairs_.empty() && !departures_.is_waiting();
     if (has_read_all_ || outbox.has_unsent()) return;
     // The result of a batch arrives only between polls.
     const bool is_awaited = !outbox.empty() || events_.state().through < awaited_;
@@ -168,7 +169,10 @@ void Capture::read_snapshot() {
   if (state.reading.empty()) {
     const std::string name = next_snapshot().value();
     estimated_rows_ = database_->estimated_documents(name);
-    events_.begin_snapshot(name, catalog_, database_->catch_up());
+    const std::int64_t since = database_->catch_up();
+    // The snapshot would hide a rename that the catalog does not show yet.
+    if (!database_->has(name, catalog_.ids.at(name))) return list_collections();
+    events_.begin_snapshot(name, catalog_, since);
     context_.log(LogLevel::kInfo, "reading the snapshot of " + name);
     next_status_ns_ = 0;
   }
@@ -236,7 +240,11 @@ void Capture::take_catalog_event(const BsonValue& event, std::int64_t time) {
     return !event["ns"]["coll"].exists() || is_named(event["ns"]) || is_named(event["to"]);
   };
   for (const auto& [name, table] : before.tables()) {
-    if (time > table.since && is_affected(name)) events_.invalidate(name);
+    if (time <= table.since || !is_affected(name)) continue;
+    events_.invalidate(name);
+    const BsonValue to = event["to"];
+    if (event["ns"]["db"].text() == before.database && event["ns"]["coll"].text() == name)
+      departures_.note(before, name, time, std::string(to["db"].text() == before.database ? to["coll"].text() : ""));
   }
   next_listing_ns_ = 0;
 }

@@ -9,6 +9,7 @@
 
 #include <sluice/source.hpp>
 
+#include "departures.hpp"
 #include "lookups.hpp"
 
 namespace sluice::mongodb_source {
@@ -66,6 +67,7 @@ class Capture {
   std::optional<Batch> batch_;
   std::deque<std::pair<std::string, std::vector<std::string>>> repairs_;  // the requests that the state does not count yet
   Catalog catalog_;
+  Departures departures_{settings_};
   std::int64_t listed_at_ = 0;  // `catalog_` has every change up to this cluster time
   std::uint64_t next_listing_ns_ = 0;
   std::uint64_t next_changes_ns_ = 0;  // while a snapshot is due

@@ -90,34 +90,35 @@ const cdc::EventTable& TableEvents::describe(const std::string& name, bool is_sw
   return described_.emplace(name, std::move(events)).first->second;
 }
 
-void TableEvents::mark(const std::string& name, cdc::Marker::Kind kind) {
-  emitter_.marker(describe(name), {.kind = kind, .commit = state_.commit, .index = ++index_}, context_.wall_us());
+void TableEvents::mark(const std::string& name, cdc::Marker::Kind kind, cdc::Vacancy vacancy) {
+  emitter_.marker(describe(name), {.kind = kind, .commit = state_.commit, .index = ++index_}, context_.wall_us(), vacancy);
 }
 
-void TableEvents::follow(const Catalog& catalog) {
+void TableEvents::follow(const Catalog& catalog, const std::function<std::optional<cdc::Vacancy>(const std::string&)>& vacancy) {
   definitions_ = catalog.definitions;
   std::set<std::string_view> ids;
   for (const auto& [name, id] : catalog.ids) ids.insert(id);
   const CaptureState before = state_;
-  std::vector<std::string> gone;
+  std::map<std::string, cdc::Vacancy> gone;
   for (const auto& [name, table] : before.tables()) {
     const auto listed = catalog.ids.find(name);
     if (listed != catalog.ids.end() && listed->second == table.id) continue;
     // The next snapshot under the table's name, or of its renamed collection, takes the target over.
-    if (listed != catalog.ids.end() || ids.contains(table.id)) {
-      invalidate(name);
+    const bool is_taken_over = listed != catalog.ids.end() || ids.contains(table.id);
+    if (const auto cause = is_taken_over ? std::nullopt : vacancy(name)) {
+      gone[name] = *cause;
     } else {
-      gone.push_back(name);
+      invalidate(name);
     }
   }
   if (gone.empty()) return;
-  for (const std::string& name : gone) {
-    mark(name, cdc::Marker::Kind::kGone);
+  for (const auto& [name, cause] : gone) {
+    mark(name, cdc::Marker::Kind::kGone, cause);
     described_.erase(name);
     if (state_.reading == name) state_.reading.clear();
   }
   state_.edit_tables([&](Tables& tables) {
-    for (const std::string& name : gone) tables.erase(name);
+    for (const auto& [name, cause] : gone) tables.erase(name);
   });
   checkpoint();
 }
@@ -155,12 +156,19 @@ void TableEvents::begin_snapshot(const std::string& name, const Catalog& catalog
     tables[name].phase = Phase::kIncomplete;
   });
   renew_position();
-  const bool is_swapped = std::ranges::any_of(state_.tables(), [&](const auto& former) {
-    return former.second.id == id && former.first != name && catalog.ids.contains(former.first);
-  });
+  const auto is_former = [&](const auto& table) { return table.second.id == id && table.first != name; };
+  const auto is_taken = [&](const auto& table) { return is_former(table) && catalog.ids.contains(table.first); };
+  const bool is_swapped = std::ranges::any_of(state_.tables(), is_taken);
   rows_.resolve_misfits(name, state_.tables().at(name).columns);
   state_.edit_tables([&](Tables& tables) {
-    std::erase_if(tables, [&](const auto& former) { return former.second.id == id && former.first != name; });
+    // The copy under a former name stays for the collection that has taken it, which can leave before its snapshot.
+    for (auto& table : tables) {
+      if (!is_taken(table)) continue;
+      table.second.id = "moved";
+      table.second.phase = Phase::kIncomplete;
+      described_.erase(table.first);
+    }
+    std::erase_if(tables, is_former);
     tables[name] = {.id = id, .version = state_.commit, .since = since, .columns = rows_.definitions(name)};
   });
   state_.reading = name;

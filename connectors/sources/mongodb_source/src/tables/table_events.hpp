@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -39,8 +40,9 @@ class TableEvents {
   void advance(std::string token, std::int64_t through, std::uint64_t repairs);
   void checkpoint();
 
-  // Ends the tables that the catalog lacks, and invalidates those whose name belongs to another collection.
-  void follow(const Catalog& catalog);
+  // Ends the tables that the catalog lacks, and invalidates those whose name belongs to another collection. A table for which `vacancy`
+  // returns nothing is only invalidated.
+  void follow(const Catalog& catalog, const std::function<std::optional<cdc::Vacancy>(const std::string&)>& vacancy);
   // Makes a snapshot due, and skips the table's changes until then.
   void invalidate(const std::string& name);
   // Makes snapshots due.
@@ -62,7 +64,7 @@ class TableEvents {
   [[nodiscard]] const cdc::EventTable& describe(const std::string& name, bool is_swapped = false);
   [[nodiscard]] const cdc::Tuple& row(const std::string& name, std::string key, const BsonValue& document);
   void change(const std::string& name, char op, const cdc::RowImages& rows, std::int64_t time_us);
-  void mark(const std::string& name, cdc::Marker::Kind kind);
+  void mark(const std::string& name, cdc::Marker::Kind kind, cdc::Vacancy vacancy = cdc::Vacancy::kDropped);
 
   const Context& context_;
   DocumentRows& rows_;
