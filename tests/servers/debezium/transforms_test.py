@@ -272,6 +272,17 @@ class SameResults(unittest.TestCase):
                 jobs.append({"connector": formats | {"transforms": [step]}, "topic": TOPIC, "records": records})
         self.compare(jobs)
 
+    def test_a_copied_map_of_any_size_has_the_same_order(self):
+        formats = {f"{end}{side}_format": json_converter(self.rng, False) for end in ("input", "output") for side in ("", "_key")}
+        names = ["id", *(f"field{self.rng.randrange(100)}_{number}" for number in range(24))]
+        records = [{"origin_timestamp_us": 10**15, "headers": [], "payload": json.dumps(dict.fromkeys(names[:count], 1))}
+                   for count in range(1, len(names) + 1)]
+        steps = ({"type": CONNECT + "transforms.MaskField$Value", "fields": "id"},
+                 {"type": CONNECT + "transforms.Cast$Value", "spec": "id:string"},
+                 {"type": CONNECT + "transforms.InsertField$Value", "topic.field": "id"},
+                 {"type": CONNECT + "transforms.HeaderFrom$Value", "fields": "id", "headers": "id", "operation": "copy"})
+        self.compare([{"connector": formats | {"transforms": [step]}, "topic": TOPIC, "records": records} for step in steps])
+
     def test_flatten_fails_a_date_without_a_schema(self):
         formats = {f"{end}{side}_format": json_converter(self.rng, False) for end in ("input", "output") for side in ("", "_key")}
         steps = [{"type": CONNECT + "transforms.TimestampConverter$Value", "field": "at", "target.type": "Timestamp"},

@@ -65,9 +65,9 @@ enum class Type : std::uint8_t {
 // Orders the entries as a java.util.HashMap with this initial capacity does. The bytes of a key, and so its partition, depend on it.
 void order_as_hash_map(Value& map, std::size_t capacity = 16);
 void order_as_hash_map(std::span<std::string_view> keys, std::size_t capacity = 16);
-// The capacity of a HashMap that copies `map`.
+// The capacity of a HashMap that copies `map`, in Java 19 and later.
 [[nodiscard]] inline std::size_t copy_capacity(const Value& map) {
-  return map.fields().empty() ? 16 : map.fields().size() * 4 / 3 + 1;
+  return map.fields().empty() ? 16 : (map.fields().size() * 4 + 2) / 3;
 }
 
 struct Schema;

@@ -141,7 +141,7 @@ Smt make_mask_field(Settings& settings) {
   const auto replacement = settings.find("replacement");
   if (replacement == "") settings.reject("replacement", "cannot be empty");
   Names fields = settings.require_list("fields");
-  order_as_hash_map(fields, std::max<std::size_t>(fields.size() * 4 / 3 + 1, 16));  // the capacity of a HashSet that copies a list
+  order_as_hash_map(fields);
   return [fields = std::move(fields), replacement, use_default = settings.use_default()](Datum& target, Message& message) {
     const auto mask = [&](std::string_view, const Datum& field) { return masked_value(field.value, replacement, message.arena); };
     target.value = with_converted(target, fields, use_default, message.arena, mask);
