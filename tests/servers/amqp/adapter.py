@@ -30,6 +30,9 @@ class Server(Broker):
         self.port_mapper.start()  # ends with this process
         super().start()
 
+    def limit_messages(self, size):
+        self.control("eval", f"application:set_env(rabbit, max_message_size, {size}).")
+
     def add_exchange(self, name, kind="topic"):
         with self.channel() as channel:
             channel.exchange_declare(name, kind, durable=True)
@@ -136,6 +139,18 @@ class Source(AmqpCase, catalogue.SourceCase):
         self.server.publish(self.name, ["last"])
         self.wait(lambda: len(self.daemon.consume()) == 3 and self.server.total(self.name) == 0, "the acknowledgements")
         self.assertEqual(([record["payload"] for record in self.daemon.consume()], self.dead_lettered()), (["", "x" * 500_000, "last"], 1))
+
+    def test_a_message_above_the_size_of_a_record_is_kept_in_parts(self):
+        self.addCleanup(self.server.limit_messages, MESSAGE_BYTES_MAX)
+        self.server.limit_messages(10_000_000)
+        self.connect(self.create())
+        huge = "".join(f"{n:09}" for n in range(1_000_000))
+        self.server.publish(self.name, ["first", huge, "last"])
+        self.wait(lambda: len(self.daemon.consume()) == 2 and self.server.total(self.name) == 0, "the acknowledgements")
+        parts = [json.loads(line) for line in self.daemon.command("consume", f"dlq/dlq.{self.name}").splitlines()]
+        self.assertEqual([header["value"] for part in parts for header in part["headers"] if header["name"] == "record.part"],
+                         ["1/3", "2/3", "3/3"])
+        self.assertTrue("".join(part["payload"] for part in parts) == huge)
 
 
 class Sink(AmqpCase, catalogue.SinkCase):

@@ -233,7 +233,7 @@ class Acknowledged(Listener):
         self.daemon.start()
         self.assertEqual(self.read(), [row(0), row(2)])
         parts = [json.loads(line) for line in self.daemon.command("consume", f"dlq/dlq.{self.name}").splitlines()]
-        self.assertEqual([header["value"] for part in parts for header in part["headers"] if header["name"] == "listener.part"],
+        self.assertEqual([header["value"] for part in parts for header in part["headers"] if header["name"] == "record.part"],
                          [f"{n}/5" for n in range(1, 6)])
         self.assertTrue(json.loads("".join(part["payload"] for part in parts)) == huge)
 

@@ -148,6 +148,13 @@ class Protocol(OtlpCase):
         self.expect_only_good(0)
         self.assertEqual(self.conditions(), ["otlp.rejected"])
 
+    def test_an_item_above_the_size_of_a_record_is_not_acknowledged(self):
+        self.start(self.source(), self.tables())
+        body = log_request("x" * 9_000_000).SerializeToString()
+        self.assertEqual((self.post(body)[0], self.call(body)), (413, StatusCode.RESOURCE_EXHAUSTED))
+        self.expect_only_good(0)
+        self.assertEqual(self.conditions(), ["otlp.rejected"])
+
     def test_a_health_check_is_no_rejected_request(self):
         self.start(self.source(token="hush"), self.tables())
         with self.assertRaises(grpc.RpcError) as refused:

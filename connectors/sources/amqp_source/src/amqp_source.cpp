@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <sluice/json_writer.hpp>
+#include <sluice/record_parts.hpp>
 
 #include "connectors/lib/amqp/properties.hpp"
 
@@ -11,6 +12,26 @@ namespace sluice::amqp {
 namespace {
 
 constexpr std::uint16_t kPrefetchCount = 2000;  // the limit of a quorum queue
+
+// Only the last part of a large message has its receipt.
+void append_whole_or_in_parts(QueueMessage message, std::vector<QueueMessage>& out) {
+  const std::string_view payload = message.payload ? *message.payload : std::string_view();
+  std::size_t size = payload.size() + (message.key ? message.key->size() : 0);
+  for (const auto& [name, value] : message.headers) size += name.size() + value.size();
+  if (size <= kWholeRecordBytesMax || payload.empty()) {
+    out.push_back(std::move(message));
+    return;
+  }
+  for (const RecordPart& part : split_into_parts(payload, "the message is too large for the log")) {
+    out.push_back({.key = message.key,
+                   .payload = std::string(part.payload),
+                   .headers = message.headers,
+                   .timestamp_us = message.timestamp_us,
+                   .problem = part.reason});
+    out.back().headers.emplace_back(kRecordPartHeader, part.number);
+  }
+  out.back().receipt = message.receipt;
+}
 
 }  // namespace
 
@@ -115,7 +136,7 @@ void AmqpSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMess
       throw ConnectorError("amqp.failed", "the broker cancelled the consumer of queue " + settings_.queue,
                            {.hint = "the queue was deleted, or its node is down"});
     }
-    if (command->id == AMQP_BASIC_DELIVER_METHOD) out.push_back(message_of(std::move(*command)));
+    if (command->id == AMQP_BASIC_DELIVER_METHOD) append_whole_or_in_parts(message_of(std::move(*command)), out);
   }
   if (context().is_one_off()) context().set_finished(out.empty() && has_consumed_all());
 }
@@ -141,7 +162,9 @@ QueueMessage AmqpSource::message_of(Command delivery) {
 }
 
 void AmqpSource::acknowledge(std::span<const QueueMessage> messages) {
-  client_->send(AMQP_BASIC_ACK_METHOD, amqp_basic_ack_t{.delivery_tag = std::stoull(messages.back().receipt), .multiple = 1});
+  const auto last = std::find_if(messages.rbegin(), messages.rend(), [](const QueueMessage& message) { return !message.receipt.empty(); });
+  if (last == messages.rend()) return;
+  client_->send(AMQP_BASIC_ACK_METHOD, amqp_basic_ack_t{.delivery_tag = std::stoull(last->receipt), .multiple = 1});
 }
 
 }  // namespace sluice::amqp

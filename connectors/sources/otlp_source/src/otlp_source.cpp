@@ -13,6 +13,7 @@
 #include <sluice/gzip.hpp>
 #include <sluice/plugin.hpp>
 #include <sluice/push_source.hpp>
+#include <sluice/record_parts.hpp>
 
 #include "connectors/lib/otlp/request_splitter.hpp"
 #include "export_call.hpp"
@@ -71,6 +72,7 @@ struct SourceSettings {
 };
 
 struct EventsTooLarge : std::exception {};
+struct ItemTooLarge : std::exception {};
 
 HttpAnswer answer_to_push(PushResult result) {
   if (result == PushResult::kStored) return {200, "stored"};
@@ -141,6 +143,7 @@ class OtlpSource final : public PushSource {
     const auto add = [&](std::string_view event, std::int64_t time_us) {
       // Each event repeats its resource, so a small request can make gigabytes.
       if (events.size() + event.size() + (records.size() * signal.columns.size()) > config_.queue_bytes.bytes) throw EventsTooLarge();
+      if (event.size() + signal.columns.size() > kWholeRecordBytesMax) throw ItemTooLarge();
       ends.push_back(events.append(event).size());
       records.push_back({.headers = headers, .origin_timestamp_us = time_us, .format = Format::kJson, .topic = signal.name});
     };
@@ -155,6 +158,8 @@ class OtlpSource final : public PushSource {
       return answer({413, fmt::format("the decompressed body exceeds max_body ({} bytes)", config_.max_body.bytes)});
     } catch (const EventsTooLarge&) {
       return answer(answer_to_push(PushResult::kTooLarge));
+    } catch (const ItemTooLarge&) {
+      return answer({413, "an item and its resource exceed the 8 MiB of a record; limit the length of bodies and attributes"});
     }
     for (std::size_t i = 0, start = 0; i < records.size(); start = ends[i++])
       records[i].payload = std::string_view(events).substr(start, ends[i] - start);

@@ -26,8 +26,7 @@ struct Profile {
   bool has_udp = false;
 };
 
-// Takes one event of a frame. An event that is too large for the log becomes consecutive dead letters with 4 MiB of its payload each, and
-// the header `listener.part`, such as "1/3". So nothing of it is lost, provided that its key and headers have less than 2 MiB.
+// Takes one event of a frame. An event that is too large for the log becomes consecutive dead letters; see record_parts.hpp.
 class EventWriter {
  public:
   // `parts_taken` lets the next poll continue after kFull.
