@@ -241,6 +241,7 @@ class Session {
     const bool is_unmeasured = !is_head && !parser.content_length() && !parser.chunked();
     const bool has_body = is_unmeasured || parser.content_length().value_or(0) > 0 || parser.chunked();
     HttpPost post = head_of(parser, head);
+    post.is_head = is_head;
     HttpAnswer answer = {405, "method not allowed; use POST"};
     if (is_head || parser.get().method() == http::verb::post) answer = shared_.handler.admit(post);
     if (answer.status == 200 && is_unmeasured) answer = {411, "the request needs Content-Length or Transfer-Encoding: chunked"};

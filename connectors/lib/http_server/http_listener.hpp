@@ -28,6 +28,7 @@ struct HttpPost {
   std::string body;
   std::string query{};  // as sent, without the question mark
   bool is_http2 = false;
+  bool is_head = false;  // a probe, which is admitted but never taken
 
   // The values of all headers of this name, in order; upper and lower case are the same.
   [[nodiscard]] std::vector<std::string_view> values_of(std::string_view name) const;

@@ -38,7 +38,8 @@ MONGODB = {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}
 BY_PLUGIN = {"mongodb_sink": MONGODB, "mongodb_source": MONGODB, "mysql_sink": {"port": "PORT"},
              "postgres_source": {"table": "t", "cursor_columns": ["id"]}, "mysql_source": {"port": "PORT", "table": "t", "cursor_columns": ["id"]},
              "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
-             "amqp_sink": {"routing_key": "q"}, "nats_source": {"stream": "s"},
+             "amqp_sink": {"routing_key": "q"}, "nats_source": {"stream": "s"}, "beats_source": {"port": "LISTEN"},
+             "forward_source": {"port": "LISTEN"}, "otlp_source": {"grpc_port": "LISTEN", "http_port": "LISTEN"},
              "s3_sink": {"url": HTTP, "bucket": "bucket", **AWS}, "s3_source": {"url": HTTP, **AWS},
              "mysql_cdc_source": {"port": "PORT"}, "kafka_sink": {"timeout": "1s"}, "kafka_source": {"timeout": "1s", "topics": ["t"]}}
 # What makes a plugin use a secret setting. Settings that the plugin lacks are left out.
@@ -215,7 +216,7 @@ class Secrets(unittest.TestCase):
 
         def settled():
             rows = {row["key"]: row for row in node.get("connectors")["connectors"]}
-            self.waiting = [key for key, row in rows.items() if not row["last_error"] and planter.keys[key].get("port") != "LISTEN"]
+            self.waiting = [key for key, row in rows.items() if not row["last_error"] and "LISTEN" not in planter.keys[key].values()]
             return not self.waiting and rows
         self.addCleanup(lambda: self.waiting and print("no error from", [(key, planter.keys[key]) for key in self.waiting]))
         rows = wait_for(settled, "an error from every connector", interval=0.5)

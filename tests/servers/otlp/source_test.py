@@ -159,6 +159,9 @@ class Protocol(OtlpCase):
         self.start(self.source(token="hush"), self.tables())
         with self.assertRaises(grpc.RpcError) as refused:
             self.channel.unary_unary("/grpc.health.v1.Health/Check")(b"", timeout=60)
+        with socket.create_connection(("127.0.0.1", self.http_port), 60) as probe:
+            probe.sendall(b"HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+            self.assertEqual(probe.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 405")
         self.assertEqual((refused.exception.code(), self.conditions()), (StatusCode.UNIMPLEMENTED, []))
 
     def test_a_paused_source_makes_senders_retry(self):

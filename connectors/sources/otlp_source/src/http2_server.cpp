@@ -174,7 +174,8 @@ class Http2Server final : public http_server::Http2Connection {
     if (stream == nullptr || (frame.hd.type != NGHTTP2_HEADERS && frame.hd.type != NGHTTP2_DATA)) return;
     if (frame.hd.type == NGHTTP2_HEADERS && frame.headers.cat == NGHTTP2_HCAT_REQUEST) {
       stream->post.is_http2 = true;
-      if (const HttpAnswer first = admit(*stream); first.status != 200 || stream->method == "HEAD") return answer(id, first);
+      stream->post.is_head = stream->method == "HEAD";
+      if (const HttpAnswer first = admit(*stream); first.status != 200 || stream->post.is_head) return answer(id, first);
     }
     if ((frame.hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) return;
     stream->phase = Phase::kStoring;

@@ -124,8 +124,8 @@ class OtlpSource final : public PushSource {
 
   // The functions below run on the listeners' threads.
   [[nodiscard]] HttpAnswer admit(const HttpPost& head) const {
-    // gRPC's health checks and reflection carry no telemetry, so they must not raise the warning.
-    if (head.path.starts_with("/grpc.")) return {405, "only OTLP's Export methods are served"};
+    // Probes, and gRPC's health checks and reflection, carry no telemetry, so they must not raise the warning.
+    if (head.is_head || head.path.starts_with("/grpc.")) return {405, "only OTLP's Export methods are served"};
     if (!config_.token.empty()) {
       const auto given = head.values_of("Authorization");
       if (given.size() != 1 || !http_server::is_same_secret(given.front(), fmt::format("Bearer {}", config_.token.reveal())))
