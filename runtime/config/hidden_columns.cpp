@@ -5,6 +5,8 @@
 #include <ranges>
 #include <vector>
 
+#include <sluice/change/collections.hpp>
+
 #include "runtime/transform/hiding/hiding_step.hpp"
 
 namespace sluice::config {
@@ -68,7 +70,6 @@ std::optional<std::string> unhidden_part(std::span<const HiddenPlaces> hidden, c
 }  // namespace
 
 std::optional<UnhiddenCopy> find_unhidden_copy(std::span<const transform::Value> steps, const transform::Value& columns) {
-  constexpr std::string_view kPathKeyword = " from ";
   std::string row_prefix = "after.";
   for (std::size_t i = 0; i < steps.size(); ++i) {
     if (const transform::Value* const type = steps[i].find("type"); type != nullptr && type->text() == "unwrap_envelope")
@@ -78,11 +79,9 @@ std::optional<UnhiddenCopy> find_unhidden_copy(std::span<const transform::Value>
     std::vector<HiddenPlaces> hidden;
     for (const transform::HidingStep::Field& field : step->fields) hidden.push_back(hidden_places(*step, field.route, row_prefix));
     for (const transform::Field& entry : columns.fields()) {
-      const std::string_view name = entry.name.substr(entry.name.rfind('.') + 1);
-      const std::size_t keyword = entry.value.text().find(kPathKeyword);
-      const std::string_view path = keyword == std::string_view::npos ? name : entry.value.text().substr(keyword + kPathKeyword.size());
-      const ValueCopy column{&HiddenPlaces::in_row, without_indexes(name)};
-      const ValueCopy field{&HiddenPlaces::in_document, without_indexes(path)};
+      const auto declared = mongodb::ColumnSetting::split(entry.name, entry.value.text());
+      const ValueCopy column{&HiddenPlaces::in_row, without_indexes(declared.name)};
+      const ValueCopy field{&HiddenPlaces::in_document, without_indexes(declared.path)};
       if (const auto part = unhidden_part(hidden, field, column)) return UnhiddenCopy{i, row_prefix + *part};
       if (const auto part = unhidden_part(hidden, column, field)) return UnhiddenCopy{i, row_prefix + "doc." + *part};
     }

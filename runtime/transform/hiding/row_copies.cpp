@@ -5,6 +5,8 @@
 #include <array>
 #include <ranges>
 
+#include <sluice/change/collections.hpp>
+
 #include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
 #include "runtime/transform/hiding/value_hider.hpp"
@@ -13,9 +15,6 @@ namespace sluice::transform {
 namespace {
 
 using CopyPlace = RowCopy::Place;
-
-constexpr std::string_view kRawBsonColumn = "_sluice_bson";
-constexpr std::string_view kIdTypeColumn = "_id_type";  // it can repeat a document's `_id`
 
 // An envelope may lack these, and a path that starts with one still names no field of the row.
 bool is_envelope_member(std::string_view name) {
@@ -131,10 +130,11 @@ class CopyPlanner {
     add_mongo_event_copies(row.rest);
   }
 
+  // The column of an id's type can repeat the id.
   void add_tombstone_key(const RowField& row) {
     add_key(row.rest);
     if (starts_with_names(row.rest, {"doc", "_id"})) add_key(row.in_document());
-    if (starts_with_names(row.in_document(), {"_id"})) add_key(route_of({kIdTypeColumn}, row.in_document().subspan(1)));
+    if (starts_with_names(row.in_document(), {"_id"})) add_key(route_of({mongodb::kKeyTypeColumn}, row.in_document().subspan(1)));
   }
 
   void add_key(Path::Segments field) {
@@ -155,7 +155,7 @@ class CopyPlanner {
     add(CopyPlace::kNewRow, route_of({"after", "doc"}), field);
     if (!hides_key_ || (field.empty() ? step_.pattern.empty() : !starts_with_names(field, {"_id"}))) return;
     next_.spares_ids = field.empty();
-    for (const std::string_view column : {std::string_view("_id"), kIdTypeColumn}) {
+    for (const std::string_view column : {mongodb::kKeyColumn, mongodb::kKeyTypeColumn}) {
       const FieldRoute id = route_of({column}, field.subspan(field.empty() ? 0 : 1));
       add(CopyPlace::kNewRow, route_of({"after"}), id);
       add(CopyPlace::kOldRow, route_of({"before"}), id);
@@ -205,7 +205,7 @@ Value* connect_payload(const Value& value) {
 
 bool holds_raw_bson(const Value& envelope) {
   const Value* const after = envelope.find("after");
-  return after != nullptr && after->find(kRawBsonColumn) != nullptr;
+  return after != nullptr && after->find(mongodb::kBsonColumn) != nullptr;
 }
 
 std::vector<RowCopy> row_copies(const HidingStep& step, std::span<const Value> steps, std::size_t index) {
@@ -221,7 +221,7 @@ std::string column_of(Path::Segments route, const Value& envelope) {
 bool hides_in_document(const HidingStep& step) {
   return std::ranges::any_of(step.fields, [&](const HidingStep::Field& field) {
     const RowField row(field.route);
-    if (row.rest.empty() || starts_with_names(row.rest, {kRawBsonColumn})) return !step.pattern.empty();
+    if (row.rest.empty() || starts_with_names(row.rest, {mongodb::kBsonColumn})) return !step.pattern.empty();
     return !row.is_in_envelope() && !field.is_added;
   });
 }

@@ -32,7 +32,7 @@ PURE_SDK = ["sluice/blocks/block.hpp", "sluice/blocks/builder.hpp", "sluice/bloc
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/os/file_descriptor.hpp", "sluice/http_request_head.hpp", "sluice/json_pointer.hpp", "sluice/time/rfc3339.hpp",
             "sluice/time/time_parser.hpp", "sluice/connector/lasting_set.hpp", "sluice/change/table.hpp", "sluice/change/postgres_oids.hpp",
-            "sluice/change/column_options.hpp"]
+            "sluice/change/column_options.hpp", "sluice/change/collections.hpp"]
 HEADER_NAMES = "sluice/change/headers.hpp"
 HTTP_SDK = ["sluice/http_client.hpp", "sluice/http_download.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK

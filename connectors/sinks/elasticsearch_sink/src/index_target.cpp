@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include <sluice/change/collections.hpp>
 #include <sluice/change/fingerprint.hpp>
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
@@ -42,7 +43,7 @@ std::string in_place_key(const std::string& staging) {
 
 // A document from MongoDB keeps its `_id`, unless that needs its type or could be taken for a key of several fields.
 bool is_mongodb_id(std::span<const Field> key) {
-  return key.size() == 2 && key[1].name == "_id_type" && key[1].value.text().empty() && !key[0].value.text().starts_with('{');
+  return key.size() == 2 && key[1].name == mongodb::kKeyTypeColumn && key[1].value.text().empty() && !key[0].value.text().starts_with('{');
 }
 
 std::string document_id(std::span<const Field> key) {
