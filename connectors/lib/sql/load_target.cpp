@@ -87,6 +87,16 @@ std::vector<std::string> count_rows(const LoadTarget& target, const std::vector<
   return counts;
 }
 
+std::string columns_response(const LoadTarget& target, const std::vector<LoadTarget::Name>& names) {
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("tables").begin_array();
+  for (const LoadTarget::Name& name : names)
+    json.begin_object().key("name").string(name.shown).key("columns").strings(target.columns(name.sql)).end_object();
+  json.end_array().end_object();
+  return response;
+}
+
 }  // namespace
 
 std::string count_statement(std::string_view own_rows, std::string_view limit) {
@@ -117,11 +127,12 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
     supersede_other_copies(target, std::string(request["prefix"].text()));
     return "{}";
   }
-  if (step != "inspect" && step != "count" && step != "truncate")
-    compare::reject_request("`step` must be identify, inspect, count, offset, truncate, supersede, restore, validate or forget");
+  if (step != "inspect" && step != "count" && step != "columns" && step != "truncate")
+    compare::reject_request("`step` must be identify, inspect, count, columns, offset, truncate, supersede, restore, validate or forget");
   std::vector<LoadTarget::Name> names;
   for (const JsonValue table : request["tables"])
     names.push_back(target.target_of(std::string(table["schema"].text()), compare::text_argument(table["name"], "name")));
+  if (step == "columns") return columns_response(target, names);
   if (step == "truncate") truncate_existing(target, names);
   const std::vector<std::string> counts = count_rows(target, names, step == "count" ? "" : " LIMIT 1");
   json.begin_object().key("tables").begin_array();

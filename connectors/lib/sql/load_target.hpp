@@ -31,6 +31,8 @@ struct LoadTarget {
   // The target table of a source's table. The arguments are unquoted.
   std::function<Name(const std::string& schema, const std::string& table)> target_of;
   std::function<bool(const std::string& table)> exists;
+  // The unquoted names, or none if the table is missing.
+  std::function<std::vector<std::string>(const std::string& table)> columns;
   // The table without its inheritance children, as FROM and TRUNCATE take it.
   std::function<std::string(const std::string& table)> own_rows = [](const std::string& table) { return table; };
   // Differs between any two databases.

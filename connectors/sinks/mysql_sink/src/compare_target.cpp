@@ -74,9 +74,16 @@ std::string prepare_load(const Settings& config, Context& context, std::string_v
     return sql::LoadTarget::Name{mysql::quote_name(name), name};
   };
   const auto exists = [&](const std::string& table) { return !is_missing_table(connection, "SELECT 1 FROM " + table + " LIMIT 0"); };
+  const auto columns = [&](const std::string& table) {
+    std::vector<std::string> found;
+    if (!exists(table)) return found;
+    for (const auto& row : connection.query("SHOW COLUMNS FROM " + table)) found.push_back(row.front());
+    return found;
+  };
   return sql::act_on_load_target({.query = query,
                                   .target_of = target_of,
                                   .exists = exists,
+                                  .columns = columns,
                                   .identity = [&] { return connection.server_identity() + " " + query("SELECT DATABASE()"); },
                                   .literal = [&](std::string_view text) { return connection.literal(text); },
                                   .name_quote = '`',

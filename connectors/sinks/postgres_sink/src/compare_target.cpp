@@ -50,6 +50,15 @@ std::vector<std::string> count_tables(Connection& connection, const std::vector<
   return counts;
 }
 
+std::vector<std::string> target_column_names(Connection& connection, const std::string& table) {
+  const Rows rows =
+      connection.query("SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped", {table});
+  std::vector<std::string> names;
+  names.reserve(static_cast<std::size_t>(rows.size()));
+  for (int i = 0; i < rows.size(); ++i) names.push_back(rows.text(i, 0));
+  return names;
+}
+
 std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
   // `sluice copy` also identifies its source with this action.
   ConnectionConfig server = config;
@@ -95,6 +104,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
       {.query = query,
        .target_of = target_of,
        .exists = exists,
+       .columns = [&](const std::string& table) { return target_column_names(connection, table); },
        .own_rows = own_rows,
        .identity = [&] { return query("SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()"); },
        .literal = string_literal,

@@ -8,6 +8,7 @@
 #include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
 #include <sluice/json_writer.hpp>
+#include <sluice/mirror/verify.hpp>
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/sql/text.hpp"
@@ -379,6 +380,8 @@ std::string act_on_load_target(const Settings& settings, Context& context, std::
   Load load(target, settings, connector);
   if (auto response = sql::act_on_load(load, settings.load, arguments)) return *std::move(response);
   if (step == "inspect" || step == "count" || step == "truncate") return count_tables(target, step, request["tables"]);
+  if (step == "columns")
+    return mirror::verify_action(target, context, {.name = compare::kDescribe.name, .arguments = arguments}, /*shared=*/false);
   const bool has_state = target.inspect("sluice_state").has_value();
   if (step == "offset") {
     const std::string query = "SELECT sum(value) FROM sluice_state WHERE instr(key, ?) = 1";

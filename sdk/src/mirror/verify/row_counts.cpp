@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "row_counts.hpp"
 
-#include <fmt/format.h>
-
-#include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/json_writer.hpp>
 #include <sluice/topic_name.hpp>
 
 namespace sluice::mirror {
@@ -24,20 +22,40 @@ std::uint64_t count_table_rows(TableTarget& target, const Context& context, cons
   return rows;
 }
 
-std::string row_count_member(TableTarget& target, const Context& context, const std::string& name, bool exact) {
+// A table that accepts any field has those of its first row.
+std::vector<std::string> stored_column_names(TableTarget& target, const Table& table, const TableFacts& facts) {
+  if (facts.columns) return *facts.columns;
+  std::vector<std::string> names;
+  const RowPage page = target.read(table, {.limit = 1});
+  JsonDocument row;
+  for (const JsonValue field : row.parse(page.rows.empty() ? std::string_view("{}") : page.rows.front().values))
+    names.emplace_back(field.key());
+  return names;
+}
+
+void write_table_facts(TableTarget& target, const Context& context, const std::string& name, std::string_view step, JsonWriter& json) {
   try {
     const std::optional<TableFacts> facts = target.inspect(name);
-    if (!facts) return R"("rows":null)";
+    if (!facts) {
+      step == "columns" ? json.key("columns").begin_array().end_array() : json.key("rows").null();
+      return;
+    }
     Table table{.name = name};
     for (const std::string& column : facts->key.value_or(std::vector<std::string>()))
       table.columns.push_back({.name = column, .key = true});
     if (table.columns.empty()) {
       for (const std::string& column : facts->columns.value_or(std::vector<std::string>())) table.columns.push_back({.name = column});
     }
-    return fmt::format(R"("rows":{})", count_table_rows(target, context, table, exact));
+    if (step == "columns") {
+      const std::vector<std::string> names = stored_column_names(target, table, *facts);
+      json.key("columns").strings(names);
+    } else {
+      const std::uint64_t rows = count_table_rows(target, context, table, step == "count");
+      json.key("rows").number(rows);
+    }
   } catch (const OutcomeError& error) {
     if (error.outcome().scope != OutcomeScope::kRecord) throw;
-    return R"("problem":)" + cdc::json_quote(error.what());
+    json.key("problem").string(error.what());
   }
 }
 
@@ -45,8 +63,10 @@ std::string row_count_member(TableTarget& target, const Context& context, const 
 
 std::string count_target_rows(TableTarget& target, const Context& context, JsonValue request) {
   const std::string step = compare::text_argument(request["step"], "step");
-  if (step != "inspect" && step != "count") compare::reject_request("`step` must be inspect or count");
-  std::string tables;
+  if (step != "inspect" && step != "count" && step != "columns") compare::reject_request("`step` must be inspect, count or columns");
+  std::string response;
+  JsonWriter json(response, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("tables").begin_array();
   for (const JsonValue table : request["tables"]) {
     const std::string topic = to_topic_name(compare::text_argument(table["topic"], "topic"));
     const std::string name = target.name_of({.stream = table["stream"].text(),
@@ -54,10 +74,11 @@ std::string count_target_rows(TableTarget& target, const Context& context, JsonV
                                              .database = table["database"].text(),
                                              .schema = table["schema"].text(),
                                              .table = table["name"].text()});
-    tables += fmt::format(R"({}{{"name":{},{}}})", tables.empty() ? "" : ",", cdc::json_quote(name),
-                          row_count_member(target, context, name, step == "count"));
+    write_table_facts(target, context, name, step, json.begin_object().key("name").string(name));
+    json.end_object();
   }
-  return fmt::format(R"({{"tables":[{}]}})", tables);
+  json.end_array().end_object();
+  return response;
 }
 
 }  // namespace sluice::mirror

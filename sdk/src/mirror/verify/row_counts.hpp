@@ -8,7 +8,7 @@
 
 namespace sluice::mirror {
 
-// Answers the steps `inspect` and `count` of docs/internals/copy.md. It changes nothing, and needs no state of the engine.
+// Answers the steps `inspect`, `count` and `columns` of docs/internals/copy.md. It changes nothing, and needs no state of the engine.
 [[nodiscard]] std::string count_target_rows(TableTarget& target, const Context& context, JsonValue request);
 
 }  // namespace sluice::mirror
