@@ -23,8 +23,9 @@ void check_column(const std::string& definition, const BsonValue& document) {
   if (stored.definition() != declared.at(0).definition() || stored.path != declared.at(0).path) std::abort();
   DeclaredColumns columns(declared, JsonFormat::kPlain);
   std::array<sluice::cdc::Cell, 1> cells;
-  static_cast<void>(columns.fill(document, cells));
-  if (!sluice::is_utf8(cells[0].text)) std::abort();
+  std::string json;
+  static_cast<void>(columns.fill(document, json, cells));
+  if (!sluice::is_utf8(cells[0].text) || json != extended_json(document, JsonFormat::kPlain, Commas::kBare)) std::abort();
 }
 
 void check_key(const BsonValue& id) {

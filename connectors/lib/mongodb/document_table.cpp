@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <cmath>
 
 #include <sluice/base64.hpp>
@@ -219,6 +220,25 @@ std::string key_of_id(const bson_value_t& id) {
     JsonWriter opaque(key, JsonWriter::Text::kUnchecked);
     write_tagged("$bson", base64_encode(id_document(id)), opaque);
   }
+  return key;
+}
+
+// MongoDB compares a decimal with the first 34 digits of a double.
+std::string join_key(const bson_value_t& id) {
+  if (id.value_type != BSON_TYPE_DECIMAL128) return key_of_id(id);
+  const std::string text = decimal_text(id.value.v_decimal128);
+  if (values::parse_integer(text)) return key_of_id(id);
+  bson_value_t nearest{};
+  nearest.value_type = BSON_TYPE_DOUBLE;
+  std::from_chars(text.data(), text.data() + text.size(), nearest.value.v_double);
+  const std::optional<values::Number> number = values::split_number(text);
+  const std::string digits = fmt::format("{:.33e}", nearest.value.v_double);
+  if (!number || number->has_same_magnitude(values::split_number(digits).value())) return key_of_id(nearest);
+  std::string shortest = fmt::format("{}{}E{}", number->negative ? "-" : "", number->digits, number->exponent);
+  std::erase(shortest, '.');
+  std::string key;
+  JsonWriter json(key, JsonWriter::Text::kUnchecked);
+  write_tagged("$numberDecimal", shortest, json);
   return key;
 }
 

@@ -8,14 +8,9 @@
 #include <string>
 #include <string_view>
 
-namespace sluice::mongodb {
+#include <sluice/change/collections.hpp>
 
-inline constexpr std::string_view kKeyColumn = "_id";
-// The second key column of a table with `plain_values`.
-inline constexpr std::string_view kKeyTypeColumn = "_id_type";
-inline constexpr std::string_view kJsonColumn = "doc";
-// Replaces kJsonColumn for a MongoDB target. It holds the document's BSON in base64.
-inline constexpr std::string_view kBsonColumn = "_sluice_bson";
+namespace sluice::mongodb {
 
 [[nodiscard]] bool is_uuid(const bson_value_t& value);
 // Appends the form with hyphens. The value must be a UUID.
@@ -26,6 +21,8 @@ void append_double(double number, std::string& out);
 // Returns the key of an `_id`, as UTF-8 text that is never empty. Ids that MongoDB tells apart get different keys. A whole number has the
 // same key in every numeric type, because a replacement can change that type.
 [[nodiscard]] std::string key_of_id(const bson_value_t& id);
+// Like key_of_id(), but equal numbers have the same text also if they have a fraction, unless they are inside a document.
+[[nodiscard]] std::string join_key(const bson_value_t& id);
 // Returns the BSON of {_id: value}, or nothing if key_of_id() gives this text for no value.
 [[nodiscard]] std::optional<std::string> id_of_key(std::string_view key);
 

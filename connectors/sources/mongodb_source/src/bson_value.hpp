@@ -53,7 +53,7 @@ class BsonValue {
   [[nodiscard]] Bson wrapped(const char* name) const;
 
  private:
-  explicit BsonValue(bson_iter_t& at) : value_(*bson_iter_value(&at)), name_(bson_iter_key(&at)) {}
+  explicit BsonValue(bson_iter_t& at) : value_(*bson_iter_value(&at)), name_(bson_iter_key(&at), bson_iter_key_len(&at)) {}
   [[nodiscard]] bool enter(bson_iter_t& at) const;
 
   bson_value_t value_{};

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "extended_json.hpp"
 
-#include <fmt/compile.h>
 #include <fmt/format.h>
 #include <re2/re2.h>
 
@@ -86,7 +85,9 @@ std::string java_double(double number) {
 void append_instant(std::int64_t unix_ms, std::string& text) {
   const std::int64_t ms = ((unix_ms % kDayMs) + kDayMs) % kDayMs;
   values::append_finite_date((unix_ms / kDayMs) - (unix_ms % kDayMs < 0 ? 1 : 0), text);
-  text += fmt::format(FMT_COMPILE("T{:02}:{:02}:{:02}.{:03}"), ms / 3'600'000, ms / 60'000 % 60, ms / 1000 % 60, ms % 1000);
+  const auto digit = [ms](std::int64_t unit, std::int64_t base = 10) { return static_cast<char>('0' + (ms / unit % base)); };
+  text += {'T', digit(36'000'000), digit(3'600'000), ':', digit(600'000, 6), digit(60'000), ':', digit(10'000, 6), digit(1000)};
+  text += {'.', digit(100), digit(10), digit(1)};
   while (text.back() == '0') text.pop_back();
   if (text.back() == '.') text.pop_back();
   text += 'Z';
@@ -105,28 +106,36 @@ class ExtendedJsonWriter {
                     .has_space_after_colon = format != JsonFormat::kPlain,
                     .append_string = format == JsonFormat::kPlain ? append_plain_string : append_java_string}) {}
 
-  void write(const BsonValue& value, int depth) {
+  void write(const BsonValue& value, int depth, ValueObserver* observer) {
     const bson_type_t type = value.raw().value_type;
     if (type != BSON_TYPE_DOCUMENT && type != BSON_TYPE_ARRAY) {
-      if (format_ != JsonFormat::kPlain || !plain_scalar(value.raw())) scalar(value, depth);
+      const std::string_view plain = format_ == JsonFormat::kPlain ? plain_scalar(value) : std::string_view();
+      if (plain.empty()) scalar(value, depth);
+      if (observer != nullptr) observer->observe(value, plain);
       return;
     }
+    if (observer != nullptr) observer->observe(value, {});
     if (depth > kNestingMax) throw ConnectorError("mongodb.server", fmt::format("a document has more than {} levels", kNestingMax));
     value.is_document() ? json_.begin_object() : json_.begin_array();
     value.for_each_member([&](const BsonValue& member) {
       if (value.is_document()) json_.key(member.name());
-      write(member, depth + 1);
+      write(member, depth + 1, observer != nullptr ? observer->member(member.name()) : nullptr);
     });
     value.is_document() ? json_.end_object() : json_.end_array();
   }
 
  private:
-  // The text of these values needs no escapes.
-  bool plain_scalar(const bson_value_t& value) {
+  // Returns the value's text. If that is empty, nothing was written.
+  std::string_view plain_scalar(const BsonValue& value) {
+    if (const std::string_view text = value.text(); !text.empty() && is_utf8(text)) {
+      append_json_string(text, json_.next_value());
+      return text;
+    }
     text_.clear();
-    if (!append_plain_scalar(value, text_)) return false;
-    is_json_number(value) ? json_.next_value() += text_ : ((json_.next_value() += '"') += text_) += '"';
-    return true;
+    if (!append_plain_scalar(value.raw(), text_) || text_.empty()) return {};
+    // The text of these values needs no escapes.
+    is_json_number(value.raw()) ? json_.next_value() += text_ : ((json_.next_value() += '"') += text_) += '"';
+    return text_;
   }
 
   // Opens an object. The caller writes the tag's value and ends the object.
@@ -164,7 +173,7 @@ class ExtendedJsonWriter {
   JsonWriter& binary(const bson_value_t& value) {
     const auto& bytes = value.value.v_binary;
     const std::string data = base64_encode({reinterpret_cast<const char*>(bytes.data), bytes.data_len});
-    if (format_ == JsonFormat::kSimplified) return json_.string(data);
+    if (format_ >= JsonFormat::kSimplified) return json_.string(data);
     const std::string type = fmt::format("{:02X}", static_cast<unsigned>(bytes.subtype));
     if (format_ == JsonFormat::kLegacy) return tag("$binary").string(data).key("$type").string(type).end_object();
     return tag("$binary").begin_object().key("base64").string(data).key("subType").string(type).end_object().end_object();
@@ -216,7 +225,8 @@ class ExtendedJsonWriter {
         return tag("$code").string({v.v_code.code, v.v_code.code_len}).end_object();
       case BSON_TYPE_CODEWSCOPE:
         tag("$code").string({v.v_codewscope.code, v.v_codewscope.code_len}).key("$scope");
-        write(BsonValue(std::string_view(reinterpret_cast<const char*>(v.v_codewscope.scope_data), v.v_codewscope.scope_len)), depth);
+        write(BsonValue(std::string_view(reinterpret_cast<const char*>(v.v_codewscope.scope_data), v.v_codewscope.scope_len)), depth,
+              nullptr);
         return json_.end_object();
       case BSON_TYPE_UNDEFINED:
         return tag("$undefined").boolean(true).end_object();
@@ -276,8 +286,8 @@ std::string extended_json(const BsonValue& value, JsonFormat format, Commas comm
   return out;
 }
 
-void append_extended_json(const BsonValue& value, JsonFormat format, Commas commas, std::string& out) {
-  ExtendedJsonWriter(format, commas, out).write(value, 0);
+void append_extended_json(const BsonValue& value, JsonFormat format, Commas commas, std::string& out, ValueObserver* observer) {
+  ExtendedJsonWriter(format, commas, out).write(value, 0, observer);
 }
 
 }  // namespace sluice::mongodb_source

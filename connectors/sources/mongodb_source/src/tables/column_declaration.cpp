@@ -8,15 +8,16 @@
 #include <set>
 #include <stdexcept>
 
+#include <sluice/change/collections.hpp>
 #include <sluice/json_pointer.hpp>
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/mongodb/document_table.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mongodb_source {
 namespace {
 
-constexpr std::string_view kPathKeyword = " from ";
+constexpr std::string_view kIdType = "id";
 constexpr std::size_t kPathNamesMax = 100;  // MongoDB's limit of nesting
 constexpr int kTimeDigitsMax = 6;
 
@@ -30,13 +31,14 @@ bool is_declarable(const Type& type) {
 }
 
 Type declared_column_type(const std::string& entry, std::string_view text) {
+  if (text == kIdType) return {.kind = TypeKind::kString};
   try {
     if (Type type = parse_type(text); is_declarable(type)) return type;
   } catch (const std::invalid_argument&) {  // NOLINT(bugprone-empty-catch): the hint lists the types
   }
   refuse_column(entry, fmt::format("cannot have the type {:?}", text),
                 R"(Write "TYPE" or "TYPE from PATH". The types are boolean, int16, int32, int64, float, double, decimal, decimal(P,S), )"
-                "string, binary, uuid, date, timestamp, timestamptz, and json for an array or document.");
+                "string, binary, uuid, date, timestamp, timestamptz, id for a reference, and json for an array or document.");
 }
 
 std::vector<std::string> declared_path(const std::string& entry, std::string_view text) {
@@ -50,39 +52,32 @@ std::vector<std::string> declared_path(const std::string& entry, std::string_vie
   return path;
 }
 
-// MySQL and SQLite ignore the case of a column's name.
-std::string folded_name(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
-}
-
 }  // namespace
 
 std::string ColumnDeclaration::definition() const {
-  return fmt::format("{}{}{}", format_type(type), kPathKeyword, fmt::join(path, "."));
+  return fmt::format("{}{}{}", is_id ? std::string(kIdType) : format_type(type), mongodb::ColumnSetting::kPathKeyword,
+                     fmt::join(path, "."));
 }
 
 ColumnDeclarations parse_columns(const std::map<std::string, std::string>& setting) {
   ColumnDeclarations declarations;
   std::set<std::pair<std::string, std::string>> names;
   for (const auto& [entry, definition] : setting) {
-    const std::size_t dot = entry.rfind('.');
-    if (dot == std::string::npos || dot == 0 || dot + 1 == entry.size() || entry.find_first_of("*?") < dot ||
+    const auto [collection, name, type, path] = mongodb::ColumnSetting::split(entry, definition);
+    if (collection.empty() || name.empty() || collection.find_first_of("*?") != std::string_view::npos ||
         entry.find('\0') != std::string::npos)
       refuse_column(entry, "must name one collection and a column",
                     R"(Write an entry such as "orders.city" = "string from customer.city".)");
-    const std::string collection = entry.substr(0, dot);
-    const std::string name = entry.substr(dot + 1);
-    const std::string folded = folded_name(name);
+    // MySQL and SQLite ignore the case of a column's name.
+    const std::string folded = sql::lower_case(name);
     const bool is_reserved = folded == mongodb::kKeyColumn || folded == mongodb::kKeyTypeColumn || folded == mongodb::kJsonColumn ||
                              folded.starts_with("_sluice");
     if (is_reserved || !names.emplace(collection, folded).second)
       refuse_column(entry, "has the name of another column", fmt::format(R"(Choose another name, and write "TYPE from {}".)", name));
-    const std::size_t keyword = definition.find(kPathKeyword);
-    declarations[collection].push_back(
-        {.name = name,
-         .type = declared_column_type(entry, std::string_view(definition).substr(0, keyword)),
-         .path = declared_path(entry, keyword == std::string::npos ? name : definition.substr(keyword + kPathKeyword.size()))});
+    declarations[std::string(collection)].push_back({.name = std::string(name),
+                                                     .type = declared_column_type(entry, type),
+                                                     .path = declared_path(entry, path),
+                                                     .is_id = type == kIdType});
   }
   return declarations;
 }

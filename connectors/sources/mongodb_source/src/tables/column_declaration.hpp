@@ -14,6 +14,7 @@ struct ColumnDeclaration {
   std::string name;
   Type type;
   std::vector<std::string> path;  // field names or array indexes
+  bool is_id = false;             // a string that is equal exactly for the values that MongoDB finds equal
 
   // The type and path in a canonical form. It is stored.
   [[nodiscard]] std::string definition() const;

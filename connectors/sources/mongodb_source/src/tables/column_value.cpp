@@ -17,19 +17,33 @@ namespace sluice::mongodb_source {
 
 using values::Fit;
 
-Fit ColumnValue::convert(const BsonValue& value, std::string_view& text) {
+Fit ColumnValue::convert(const BsonValue& value, std::string_view plain, std::string_view& text) {
   text_.clear();
-  const bool is_own_text = storage_.kind == TypeKind::kString && value.raw().value_type == BSON_TYPE_UTF8;
-  const Fit fit = !is_own_text ? write(value) : is_utf8(value.text()) ? Fit::kExact : Fit::kReplaced;
+  const bool is_own_text = storage_.kind == TypeKind::kString && !is_id_ && value.raw().value_type == BSON_TYPE_UTF8;
+  const Fit fit = !is_own_text ? write(value, plain) : !plain.empty() || is_utf8(value.text()) ? Fit::kExact : Fit::kReplaced;
   text = is_own_text ? value.text() : text_;
   const auto starts_character = [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; };
   const bool has_length = storage_.kind == TypeKind::kString && storage_.precision > 0;
   return has_length && std::ranges::count_if(text, starts_character) > storage_.precision ? Fit::kReplaced : fit;
 }
 
-Fit ColumnValue::write(const BsonValue& value) {
+void ColumnValue::spell(const bson_value_t& value, std::string_view plain) {
+  text_ += plain;
+  if (plain.empty()) static_cast<void>(append_plain_scalar(value, text_));
+}
+
+Fit ColumnValue::write(const BsonValue& value, std::string_view plain) {
   const bson_value_t& raw = value.raw();
-  const auto write_if = [&](bool has_type) { return has_type && append_plain_scalar(raw, text_) ? Fit::kExact : Fit::kReplaced; };
+  const auto write_if = [&](bool has_type) {
+    if (has_type) spell(raw, plain);
+    return has_type ? Fit::kExact : Fit::kReplaced;
+  };
+  if (is_id_) {
+    // An array holds several references.
+    if (raw.value_type == BSON_TYPE_ARRAY) return Fit::kReplaced;
+    text_ = mongodb::join_key(raw);
+    return Fit::kExact;
+  }
   switch (storage_.kind) {
     case TypeKind::kBool:
       if (raw.value_type != BSON_TYPE_BOOL) return Fit::kReplaced;
@@ -49,25 +63,25 @@ Fit ColumnValue::write(const BsonValue& value) {
     case TypeKind::kDate:
     case TypeKind::kTimestamp:
     case TypeKind::kTimestampTz:
-      return raw.value_type == BSON_TYPE_DATE_TIME ? write_date(raw) : Fit::kReplaced;
+      return raw.value_type == BSON_TYPE_DATE_TIME ? write_date(raw, plain) : Fit::kReplaced;
     default:
-      return write_number(raw);
+      return write_number(raw, plain);
   }
 }
 
-Fit ColumnValue::write_number(const bson_value_t& value) {
+Fit ColumnValue::write_number(const bson_value_t& value, std::string_view plain) {
   const bson_type_t type = value.value_type;
   const TypeKind kind = storage_.kind;
   const bool is_integer = type == BSON_TYPE_INT32 || type == BSON_TYPE_INT64;
-  if ((!is_integer && type != BSON_TYPE_DOUBLE && type != BSON_TYPE_DECIMAL128) || !append_plain_scalar(value, text_))
-    return Fit::kReplaced;
+  if (!is_integer && type != BSON_TYPE_DOUBLE && type != BSON_TYPE_DECIMAL128) return Fit::kReplaced;
+  spell(value, plain);
   if ((kind == TypeKind::kInt64 && is_integer) || (kind == TypeKind::kInt32 && type == BSON_TYPE_INT32) ||
       (kind == TypeKind::kDouble && type == BSON_TYPE_DOUBLE))
     return Fit::kExact;
   const Fit fit = values::decode_scalar(text_, storage_, number_);
   if (fit == Fit::kReplaced) return fit;
   if (kind == TypeKind::kDecimal) {
-    text_ = number_.text;
+    text_.swap(number_.text);
   } else if (kind != TypeKind::kFloat && kind != TypeKind::kDouble) {
     text_ = std::to_string(number_.integer);
     // A fraction is a value of another type.
@@ -78,7 +92,7 @@ Fit ColumnValue::write_number(const bson_value_t& value) {
   return fit;
 }
 
-Fit ColumnValue::write_date(bson_value_t value) {
+Fit ColumnValue::write_date(bson_value_t value, std::string_view plain) {
   constexpr std::int64_t kYear1Ms = -62'135'596'800'000;
   constexpr std::size_t kDateBytes = 10;
   std::int64_t& ms = value.value.v_datetime;
@@ -88,7 +102,7 @@ Fit ColumnValue::write_date(bson_value_t value) {
   const std::int64_t unit = is_date ? values::kDaySeconds * 1000 : values::counts_per_second(std::max(3 - storage_.scale, 0));
   const std::int64_t excess = (ms - kYear1Ms) % unit;
   ms -= excess;
-  static_cast<void>(append_plain_scalar(value, text_));
+  spell(value, excess == 0 ? plain : "");
   text_[kDateBytes] = ' ';
   text_.resize(is_date ? kDateBytes : text_.size() - 1);
   if (storage_.kind == TypeKind::kTimestampTz) text_ += "+00";

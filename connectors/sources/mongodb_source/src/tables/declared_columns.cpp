@@ -5,50 +5,57 @@
 
 namespace sluice::mongodb_source {
 
-DeclaredColumns::DeclaredColumns(std::vector<ColumnDeclaration> declarations, JsonFormat format) : declarations_(std::move(declarations)) {
+DeclaredColumns::DeclaredColumns(std::vector<ColumnDeclaration> declarations, JsonFormat format)
+    : declarations_(std::move(declarations)), format_(format) {
   for (const ColumnDeclaration& column : declarations_) {
     Field* field = &root_;
     for (const std::string& name : column.path) {
-      const auto place = std::ranges::lower_bound(field->members, name, {}, &Field::name);
-      field = &*(place != field->members.end() && place->name == name ? place : field->members.insert(place, Field{.name = name}));
+      const auto place = field->place_of(name);
+      field = &*(place != field->members.end() && place->name == name ? place : field->members.emplace(place, *this, name));
     }
     field->columns.push_back(values_.size());
-    values_.emplace_back(column.type, format);
+    values_.emplace_back(column, format);
   }
 }
 
-std::span<const DeclaredColumns::Misfit> DeclaredColumns::fill(const BsonValue& document, std::span<cdc::Cell> cells) {
+std::span<const DeclaredColumns::Misfit> DeclaredColumns::fill(const BsonValue& document, std::string& json, std::span<cdc::Cell> cells) {
   misfits_.clear();
-  read(root_, document, cells);
+  cells_ = cells;
+  append_extended_json(document, format_, Commas::kBare, json, &root_);
   return misfits_;
 }
 
-void DeclaredColumns::read(const Field& field, const BsonValue& value, std::span<cdc::Cell> cells) {
+std::vector<DeclaredColumns::Field>::iterator DeclaredColumns::Field::place_of(std::string_view wanted) {
+  return std::ranges::partition_point(members, [wanted](const Field& each) {
+    return each.name.size() != wanted.size() ? each.name.size() < wanted.size() : each.name < wanted;
+  });
+}
+
+ValueObserver* DeclaredColumns::Field::member(std::string_view wanted) {
+  const auto place = place_of(wanted);
+  return place != members.end() && place->name == wanted ? &*place : nullptr;
+}
+
+void DeclaredColumns::Field::observe(const BsonValue& value, std::string_view plain) {
   const bson_type_t type = value.raw().value_type;
   if (type == BSON_TYPE_NULL || type == BSON_TYPE_UNDEFINED) return;
-  for (const std::size_t column : field.columns) {
+  for (const std::size_t column : columns) {
     std::string_view text;
-    const values::Fit fit = values_[column].convert(value, text);
-    cells[column] = fit == values::Fit::kReplaced ? cdc::Cell() : cdc::Cell{.kind = cdc::Cell::Kind::kText, .text = text};
-    if (fit != values::Fit::kExact) misfits_.push_back({column, fit});
+    const values::Fit fit = owner->values_[column].convert(value, plain, text);
+    owner->cells_[column] = fit == values::Fit::kReplaced ? cdc::Cell() : cdc::Cell{.kind = cdc::Cell::Kind::kText, .text = text};
+    if (fit != values::Fit::kExact) owner->misfits_.push_back({column, fit});
   }
-  if (field.members.empty()) return;
-  bool has_documents = false;
-  value.for_each_member([&](const BsonValue& member) {
-    has_documents = has_documents || member.is_document();
-    const auto found = std::ranges::lower_bound(field.members, member.name(), std::less(), &Field::name);
-    if (found != field.members.end() && found->name == member.name()) read(*found, member, cells);
-  });
-  if (type != BSON_TYPE_ARRAY || !has_documents) return;
+  if (type != BSON_TYPE_ARRAY) return;
   // In MongoDB, a name after an array selects a value from each of its documents, which one column cannot hold.
-  for (const Field& member : field.members) {
-    if (member.name.find_first_not_of("0123456789") != std::string::npos) add_misfits(member);
+  for (const Field& each : members) {
+    const bool is_index = std::ranges::all_of(each.name, [](char c) { return c >= '0' && c <= '9'; });
+    if (!is_index && std::ranges::any_of(value.members(), &BsonValue::is_document)) each.add_misfits();
   }
 }
 
-void DeclaredColumns::add_misfits(const Field& field) {
-  for (const std::size_t column : field.columns) misfits_.push_back({.column = column});
-  for (const Field& member : field.members) add_misfits(member);
+void DeclaredColumns::Field::add_misfits() const {
+  for (const std::size_t column : columns) owner->misfits_.push_back({.column = column});
+  for (const Field& each : members) each.add_misfits();
 }
 
 }  // namespace sluice::mongodb_source

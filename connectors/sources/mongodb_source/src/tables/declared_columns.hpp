@@ -11,7 +11,7 @@
 
 namespace sluice::mongodb_source {
 
-// Reads the declared columns of one collection. It visits each field of a document at most once.
+// Reads the declared columns of one collection. It shares one pass over a document, and the texts of its values, with the column `doc`.
 class DeclaredColumns {
  public:
   struct Misfit {
@@ -20,25 +20,36 @@ class DeclaredColumns {
   };
 
   DeclaredColumns(std::vector<ColumnDeclaration> declarations, JsonFormat format);
+  DeclaredColumns(const DeclaredColumns&) = delete;
+  DeclaredColumns& operator=(const DeclaredColumns&) = delete;
 
   [[nodiscard]] const std::vector<ColumnDeclaration>& declarations() const { return declarations_; }
-  // `cells` has a null for each column. They and the result are valid until the next call, and as long as the document.
-  [[nodiscard]] std::span<const Misfit> fill(const BsonValue& document, std::span<cdc::Cell> cells);
+  // Appends the document to `json`. `cells` has a null for each column. They and the result are valid until the next call, and as long as
+  // the document.
+  [[nodiscard]] std::span<const Misfit> fill(const BsonValue& document, std::string& json, std::span<cdc::Cell> cells);
 
  private:
   // A node in the tree of paths.
-  struct Field {
-    std::string name = {};
-    std::vector<std::size_t> columns = {};  // those whose path ends here
-    std::vector<Field> members = {};        // sorted by name
+  struct Field final : ValueObserver {
+    Field(DeclaredColumns& of, std::string_view field_name) : owner(&of), name(field_name) {}
+
+    void observe(const BsonValue& value, std::string_view plain) override;
+    [[nodiscard]] ValueObserver* member(std::string_view wanted) override;
+    // The place of a name in `members`.
+    [[nodiscard]] std::vector<Field>::iterator place_of(std::string_view wanted);
+    void add_misfits() const;
+
+    DeclaredColumns* owner;
+    std::string name;
+    std::vector<std::size_t> columns;  // those whose path ends here
+    std::vector<Field> members;        // sorted by the length of their names, and then by name
   };
 
-  void read(const Field& field, const BsonValue& value, std::span<cdc::Cell> cells);
-  void add_misfits(const Field& field);
-
   std::vector<ColumnDeclaration> declarations_;
+  JsonFormat format_;
   std::vector<ColumnValue> values_;
-  Field root_;
+  Field root_{*this, ""};
+  std::span<cdc::Cell> cells_;
   std::vector<Misfit> misfits_;
 };
 

@@ -142,18 +142,17 @@ const cdc::Tuple& DocumentRows::key_row(std::string_view collection, std::string
 
 const cdc::Tuple& DocumentRows::row(std::string_view collection, std::string key, const BsonValue& document) {
   start_row(collection, std::move(key), is_plain() ? document["_id"] : BsonValue());
+  text_.clear();
   if (settings_.raw_bson) {
     text_ = base64_encode(document.bytes());
+  } else if (const auto found = declared_.find(collection); found != declared_.end()) {
+    for (const auto [column, fit] : found->second.fill(document, text_, std::span(row_).subspan(document_cell() + 1))) {
+      if (misfits_) misfits_->add(collection, found->second.declarations()[column].name, fit);
+    }
   } else {
-    text_.clear();
     append_extended_json(document, format_, Commas::kBare, text_);
   }
   row_[document_cell()] = {.kind = cdc::Cell::Kind::kText, .text = text_};
-  if (const auto found = declared_.find(collection); found != declared_.end()) {
-    for (const auto [column, fit] : found->second.fill(document, std::span(row_).subspan(document_cell() + 1))) {
-      if (misfits_) misfits_->add(collection, found->second.declarations()[column].name, fit);
-    }
-  }
   if (!settings_.split_events && record_bytes_max_ > kEnvelopeBytesMax) check_size();
   return row_;
 }

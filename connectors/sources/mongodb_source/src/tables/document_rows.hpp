@@ -32,6 +32,7 @@ class DocumentRows {
   // Whether a mirror whose state has this layout() or scope() must keep the spelling without `plain_values`.
   [[nodiscard]] static bool lacks_plain_values(std::string_view stored);
 
+  [[nodiscard]] bool is_plain() const { return format_ == JsonFormat::kPlain; }
   // The key columns, the document, and the declared columns.
   [[nodiscard]] std::vector<cdc::ColumnEntry> columns(std::string_view collection) const;
   [[nodiscard]] cdc::RowJson format(std::string_view collection) const { return cdc::RowJson(columns(collection)); }
@@ -56,7 +57,6 @@ class DocumentRows {
   void resolve_misfits(std::string_view collection, const Definitions& columns);
 
  private:
-  [[nodiscard]] bool is_plain() const { return format_ == JsonFormat::kPlain; }
   [[nodiscard]] std::size_t document_cell() const { return is_plain() ? 2 : 1; }
   [[nodiscard]] std::span<const ColumnDeclaration> declarations(std::string_view collection) const;
   void start_row(std::string_view collection, std::string key, const BsonValue& id);
