@@ -6,7 +6,8 @@ For the capture, each reader stores a position, and then drains the same backlog
 broker, without schemas. Sluice writes to its log with fsync. Both clocks start after a fifth of the events. Every event is checked.
 
 `--only columns` measures a copy and a capture into PostgreSQL, without declared columns and with ten. Each time is that of a whole command,
-and the target's sums check it. `--baseline` adds another build without columns. This part does not need Connect.
+and the target's sums check it. It prints the medians of `--rounds`, and the range of the rounds' ratios. `--baseline` adds another build without
+columns. This part does not need Connect.
 
 Needs /usr/bin/python3, tests/servers/mongodb/install.sh and tests/servers/connect/install.sh.
 """
@@ -257,11 +258,11 @@ class Variant(NamedTuple):
 
 
 class Tables:
-    """Copies and mirrors one collection into PostgreSQL. The variants take turns in each round."""
+    """Copies and mirrors one collection into PostgreSQL. The variants take turns, and every other round reverses their order."""
 
     def __init__(self, server: Process, postgres: Postgres, variants: Sequence[Variant], rounds: int) -> None:
         self.server, self.postgres, self.variants = server, postgres, variants
-        self.turns = [variant for _ in range(rounds) for variant in variants]
+        self.turns = [variant for n in range(rounds) for variant in variants[::-1 if n % 2 else 1]]
 
     def source(self, name: str) -> tuple[str, Any]:
         url = f"mongodb://{self.server.address}/{name}"
@@ -285,11 +286,13 @@ class Tables:
         return seconds, usage.ru_utime + usage.ru_stime
 
     def report(self, job: str, count: int, times: Sequence[tuple[float, float]]) -> None:
-        medians = [[*map(statistics.median, zip(*times[n::len(self.variants)], strict=True))] for n in range(len(self.variants))]
-        for variant, (seconds, cpu) in zip(self.variants, medians, strict=True):
-            ratio = seconds / medians[0][0]
+        rounds = [[cost for turn, cost in zip(self.turns, times, strict=True) if turn is variant] for variant in self.variants]
+        medians = [[*map(statistics.median, zip(*each, strict=True))] for each in rounds]
+        for variant, own, (seconds, cpu) in zip(self.variants, rounds, medians, strict=True):
+            ratio, ratios = seconds / medians[0][0], [ours[0] / first[0] for ours, first in zip(own, rounds[0], strict=True)]
             aim = f"; at most {COLUMNS_AIM}: {'met' if ratio <= COLUMNS_AIM else 'missed'}" if variant.columns else ""
-            print(f"| {job}, {variant.name} | {count / seconds:,.0f}/s | {cpu / count * 1e6:.1f} µs | | | {ratio:.2f} times as long{aim} |", flush=True)
+            print(f"| {job}, {variant.name} | {count / seconds:,.0f}/s | {cpu / count * 1e6:.1f} µs | | | "
+                  f"{ratio:.2f} times as long ({min(ratios):.2f} to {max(ratios):.2f}){aim} |", flush=True)
 
     def compare_copies(self, documents: int) -> None:
         url, db = self.source("copied")
