@@ -133,7 +133,7 @@ Ending Worker::run(const std::optional<Handover>& previous) {
 void Worker::stop(Instant deadline) {
   Instant::rep none = 0;
   deadline_.compare_exchange_strong(none, deadline.count());
-  stopping_.store(true, std::memory_order_release);
+  stop_.request_stop();
   inbox_->ring();
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include <set>
@@ -74,16 +75,17 @@ struct WorkerContext {
   RetryPolicies retries;
   std::chrono::milliseconds shutdown_deadline{30'000};  // for winding down after a failure
   Clock* clock = &system_clock();
-  std::function<std::vector<KnownSink>()> known_sinks{};  // of all nodes
-  std::shared_ptr<TransformStatus> transform_status{};    // of all instances
-  std::shared_ptr<ConditionStore> conditions{};           // of all instances
-  std::shared_ptr<SecretStore> secret_state{};            // of all instances
-  std::shared_ptr<StageLatencies> latencies{};            // of all instances
-  std::shared_ptr<BlockingRecord> blocking_record{};      // sinks: of all instances
-  bool is_one_off = false;                                // the daemon exits once its sources have finished
-  bool sources_wait = false;                              // for slow sinks, even without `can_wait`
-  const std::atomic<bool>* input_has_ended = nullptr;     // of a one-off job: sinks flush without waiting for more records
-  bool is_first_session = true;                           // of this instance, since the connector was defined
+  std::function<std::vector<KnownSink>()> known_sinks{};                                  // of all nodes
+  std::function<plugin::CallResult<std::string>(const std::stop_token&)> match_tables{};  // sources: see match_existing_tables
+  std::shared_ptr<TransformStatus> transform_status{};                                    // of all instances
+  std::shared_ptr<ConditionStore> conditions{};                                           // of all instances
+  std::shared_ptr<SecretStore> secret_state{};                                            // of all instances
+  std::shared_ptr<StageLatencies> latencies{};                                            // of all instances
+  std::shared_ptr<BlockingRecord> blocking_record{};                                      // sinks: of all instances
+  bool is_one_off = false;                                                                // the daemon exits once its sources have finished
+  bool sources_wait = false;                                                              // for slow sinks, even without `can_wait`
+  const std::atomic<bool>* input_has_ended = nullptr;  // of a one-off job: sinks flush without waiting for more records
+  bool is_first_session = true;                        // of this instance, since the connector was defined
   config::SecretKeys secret_keys{};
   bool serves_kafka = false;          // the daemon has a Kafka listener
   DiskBudget* disk_budget = nullptr;  // null: sources do not wait for disk space
@@ -194,7 +196,8 @@ class Worker {
 
   [[nodiscard]] Instant now() const { return context_.clock->monotonic(); }
   [[nodiscard]] const config::ConnectorConfig& config() const { return *context_.config; }
-  [[nodiscard]] bool stopping() const { return stopping_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool stopping() const { return stop_.stop_requested(); }
+  [[nodiscard]] std::stop_token stop_token() const { return stop_.get_token(); }
   [[nodiscard]] bool take_flush_request() { return flush_requested_.exchange(false); }
   [[nodiscard]] bool paused() const { return paused_.load(std::memory_order_acquire); }
   [[nodiscard]] bool woken() const { return woken_->load(std::memory_order_acquire); }
@@ -216,7 +219,7 @@ class Worker {
   std::shared_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
 
  private:
-  std::atomic<bool> stopping_{false};
+  std::stop_source stop_;
   std::atomic<bool> paused_{false};
   std::atomic<bool> flush_requested_{false};
   std::atomic<Instant::rep> deadline_{0};  // 0 = none yet

@@ -208,7 +208,10 @@ std::vector<Change> SharedPlacer::reconcile() {
   pipeline::DesiredState desired{.rejected = local_->files.rejected};
   for (const pipeline::DesiredConnector& connector : local_->files.connectors) {
     const auto grant = grants_.find(connector.config.key);
-    if (grant == grants_.end() || grant->second.type.value_or(connector.config.type) != connector.config.type) continue;
+    if (grant == grants_.end() || grant->second.type.value_or(connector.config.type) != connector.config.type) {
+      desired.unplaced.push_back(connector.config);
+      continue;
+    }
     desired.connectors.emplace_back(connector).placement = grant->second.placement;
     desired.connectors.back().partitions = grant->second.partitions;
   }

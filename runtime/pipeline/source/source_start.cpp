@@ -10,6 +10,7 @@
 #include "runtime/pipeline/source/position_origin.hpp"
 #include "runtime/pipeline/source/sink_reservations.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
+#include "runtime/pipeline/supervisor/existing_tables.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
@@ -146,7 +147,10 @@ std::optional<Ending> SourceWorker::restore_and_open() {
   auto ended = persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
     SourceSplit& whole = splits_.at(std::string(plugin::kWholeOrigin));
     if (auto failure = restore(whole)) return failure;
-    const auto opened = call([&] { return instance_->open(config().plugin_config_json, whole.saved(), call_options(attempt)); });
+    const bool matches_tables = !whole.saved() && context_.match_tables && descriptor_.action(kMatchTablesAction) != nullptr;
+    const auto settings = matches_tables ? context_.match_tables(stop_token()) : config().plugin_config_json;
+    const auto opened = settings ? call([&] { return instance_->open(*settings, whole.saved(), call_options(attempt)); })
+                                 : std::unexpected(settings.error());
     if (opened) return std::nullopt;
     plugin::Outcome failure = opened.error();
     limit_refusals(failure);

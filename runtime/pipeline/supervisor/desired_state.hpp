@@ -24,6 +24,7 @@ struct DesiredConnector {
 struct DesiredState {
   std::vector<DesiredConnector> connectors{};         // keys are unique
   std::vector<config::RejectedConnector> rejected{};  // invalid definitions with no valid earlier version
+  std::vector<config::ConnectorConfig> unplaced{};    // the definitions that this node could run, but has no grant for
 };
 
 // Turns freshly loaded files into a desired state. A connector of `previous` whose file or directory was rejected keeps its definition.

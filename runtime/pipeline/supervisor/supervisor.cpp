@@ -168,6 +168,7 @@ void Supervisor::Impl::start_desired(const DesiredState& desired, std::vector<Ch
   if (std::ranges::any_of(changes, starts)) paused = options.store->connectors.paused_connectors();
 
   const std::lock_guard lock(mutex);
+  unplaced = desired.unplaced;
   for (const DesiredConnector& connector : desired.connectors) {
     Change& change = *std::ranges::lower_bound(changes, connector.config.key, {}, &Change::key);
     if (starts(change) && (stopping || !paused)) {
@@ -224,6 +225,7 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.serves_kafka = options.serves_kafka;
   context.disk_budget = options.disk_budget;
   context.known_sinks = [this] { return known_sinks(); };
+  context.match_tables = [this, source = context.config](const std::stop_token& stop) { return match_tables(*source, stop); };
   const auto quarantine = held_back(config);
   if (quarantine) log.error("connector {} is not started: {}", config.key, quarantine->text);
   const Crew& crew = crews.try_emplace(config.key, context, paused, quarantine).first->second;

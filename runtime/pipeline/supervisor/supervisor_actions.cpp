@@ -7,6 +7,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/pipeline/supervisor/crash_journal.hpp"
 #include "runtime/pipeline/supervisor/detached_action.hpp"
+#include "runtime/pipeline/supervisor/existing_tables.hpp"
 #include "runtime/pipeline/supervisor/supervisor_impl.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
@@ -90,6 +91,28 @@ Result<std::shared_ptr<plugin::LoadedPlugin>> Supervisor::Impl::action_plugin(co
   return slot->loaded;
 }
 
+Result<void> Supervisor::Impl::check_not_quarantined(const config::ConnectorConfig& config, std::string_view action) const {
+  if (config.isolation != config::Isolation::kInProcess || !options.crashes || !options.crashes->held(config.key)) return {};
+  return fail(Errc::kQuarantined, fmt::format("{} is quarantined, so it cannot run action '{}'", config.key, action));
+}
+
+plugin::CallResult<std::string> Supervisor::Impl::match_tables(const config::ConnectorConfig& source, const std::stop_token& stop) const {
+  std::vector<config::ConnectorConfig> sinks;
+  const auto add = [&](const config::ConnectorConfig& config) {
+    if (config.type == config::ConnectorType::kSink && config.enabled) sinks.push_back(config);
+  };
+  {
+    const std::lock_guard lock(mutex);
+    for (const auto& [key, connector] : defined) add(connector.config);
+    std::ranges::for_each(unplaced, add);
+  }
+  const auto load = [this](const config::ConnectorConfig& config) -> Result<std::shared_ptr<plugin::LoadedPlugin>> {
+    SLUICE_CHECK(check_not_quarantined(config, kMatchTablesAction));
+    return load_for(config, plugin_of(config.key))(config.plugin);
+  };
+  return match_existing_tables(source, sinks, load, stop);
+}
+
 ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescriptor& action, std::string arguments,
                              const ActionWait& wait) {
   SLUICE_TRY(const std::string relay, take_relay(arguments));
@@ -107,9 +130,7 @@ ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescrip
     return crew.first().act(call, wait);
   }
   SLUICE_TRY(const auto config, impl_->config_of(key));
-  if (config.isolation == config::Isolation::kInProcess && impl_->options.crashes && impl_->options.crashes->held(key)) {
-    return fail(Errc::kQuarantined, fmt::format("{} is quarantined, so it cannot run action '{}'", key, action.name));
-  }
+  SLUICE_CHECK(impl_->check_not_quarantined(config, action.name));
   SLUICE_TRY(const auto loaded, impl_->action_plugin(key));
   ActionResult result = run_detached(loaded, config, call, wait);
   if (!result || !*result || **result != kNeedsSourceState) return result;

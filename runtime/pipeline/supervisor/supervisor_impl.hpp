@@ -61,6 +61,8 @@ struct Supervisor::Impl {
   [[nodiscard]] Result<config::ConnectorConfig> config_of(const std::string& key) const;
   [[nodiscard]] std::vector<KnownSink> known_sinks() const;
   [[nodiscard]] Result<std::shared_ptr<plugin::LoadedPlugin>> action_plugin(const std::string& key);
+  [[nodiscard]] Result<void> check_not_quarantined(const config::ConnectorConfig& config, std::string_view action) const;
+  [[nodiscard]] plugin::CallResult<std::string> match_tables(const config::ConnectorConfig& source, const std::stop_token& stop) const;
   void watch();
   [[nodiscard]] bool step(Watched& watched);
 
@@ -78,6 +80,7 @@ struct Supervisor::Impl {
   mutable RecordTimes record_times;
   mutable std::mutex mutex;
   std::map<std::string, DesiredConnector> defined;  // each is in `crews` or, if disabled, in `idle`
+  std::vector<config::ConnectorConfig> unplaced;    // see DesiredState
   std::set<std::string> retiring;                   // told to stop by reconcile(), and not yet replaced
   std::map<std::string, Crew> crews;
   std::map<std::string, std::shared_ptr<ConnectorPlugin>> plugins;

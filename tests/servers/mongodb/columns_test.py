@@ -127,7 +127,8 @@ class Sql(Case):
 
     def test_a_value_of_another_type_is_null_and_reported(self):
         misfits = {"boolean": 1, "int16": 2**15, "int64": 1.5, "double": "1", "decimal(4,2)": math.nan, "decimal(3,1)": 100, "string": 7,
-                   "string(2)": "abc", "uuid": bson.Binary(USER.bytes, 3), "binary": "ff", "timestamptz": "2026-03-01T10:00:00Z", "int32": [1]}
+                   "string(2)": "abc", "uuid": bson.Binary(USER.bytes, 3), "binary": "ff", "timestamptz": "2026-03-01T10:00:00Z", "int32": [1],
+                   "id": [1]}
         columns = {f"c{n}": kind for n, kind in enumerate(misfits)} | {"each": "int32 from list.n"}
         document = {f"c{n}": value for n, value in enumerate(misfits.values())} | {"list": [{"n": 1}], "price": 1.239, "at": PLACED, "nan": math.nan}
         self.db.t.insert_one(document | {"text": "a\0b"})
@@ -191,12 +192,24 @@ class Sql(Case):
     def test_the_guides_columns_join(self):
         section = (SOURCE / "docs/guides/mirror.md").read_text().split("## From MongoDB")[1].split("\n## ")[0]
         source, query = (section.split(f"```{language}\n")[-1].split("```")[0] for language in ("toml", "sql"))
-        self.db.customers.insert_many([{"_id": key, "address": {"city": "Bern"}} for key in (OID, bson.Binary(USER.bytes, 4))])
-        self.db.orders.insert_many([{"customer": key, "total": bson.Decimal128(total), "placed": datetime(year, 3, 1)}
-                                    for key, total, year in ((OID, "19.90", 2026), (bson.Binary(USER.bytes, 4), "0.10", 2026), (OID, "5", 2020))])
-        (target,) = self.declared(tomllib.loads(source)["source"]["columns"], "postgres")
+        ids = [OID, str(OID), bson.Binary(USER.bytes, 4), str(USER), 7, "7", 2.5, bson.Decimal128("19.90"), 0.1, bson.Decimal128("0.1"), 1e20, math.nan,
+               PLACED, "a", "a ", "A", {"shop": 1}]
+        equal = [7.0, bson.Int64(7), {"shop": 1.0}, *map(bson.Decimal128, ("7.00", "2.50", "19.9", "0.10", "1E+20", "NaN", "-19.9", "1E+400"))]
+        self.db.customers.insert_many([{"_id": key, "address": {"city": f"city {n}"}} for n, key in enumerate(ids)])
+        self.db.orders.insert_many([{"customer": key, "total": bson.Decimal128(f"{n}.10"), "placed": datetime(year, 3, 1)}
+                                    for n, key in enumerate(ids + equal) for year in (2020, 2026)])
+        targets = self.declared(tomllib.loads(source)["source"]["columns"], "postgres", "mysql")
         self.drain()
-        self.assertEqual([list(map(str, row.values())) for row in target.client.sql(query)], [["Bern", "20.00"]])
+        looked_up = self.db.orders.aggregate([{"$match": {"placed": {"$gte": datetime(2026, 1, 1)}}},
+                                              {"$lookup": {"from": "customers", "localField": "customer", "foreignField": "_id", "as": "c"}},
+                                              {"$unwind": "$c"}, {"$group": {"_id": "$c.address.city", "total": {"$sum": "$total"}}}])
+        wanted = sorted((each["_id"], each["total"].to_decimal()) for each in looked_up)
+        self.assertEqual(len(wanted), len(ids))
+        for target in targets:
+            self.assertEqual(sorted(tuple(row.values()) for row in target.client.sql(query)), wanted, target.system)
+        self.daemon.start()
+        self.assert_verified(targets)
+        self.assertEqual(self.conditions("postgres"), set())
 
 
 class Copies(Case, CommandCase):
@@ -211,13 +224,25 @@ class Copies(Case, CommandCase):
         self.assertIn("some values do not fit column t.n", "".join(output))
         self.assertEqual(target.client.sql("SELECT sum(n), count(*) FROM t"), [{"sum": 3, "count": 3}])
 
-    def test_a_copy_replaces_a_table_with_the_earlier_key(self):
+    def test_a_copy_keeps_the_keys_of_the_table_that_it_replaces(self):
         self.db.t.insert_many([{"_id": 8}, {"_id": "7"}])
+        earlier, new = Target("postgres", self.daemon), Target("postgres", self.daemon)
+        self.copy(self.url, earlier.client.url, "--source-option", "plain_values=false")
+        self.copy(self.url, new.client.url)
+        self.db.later.insert_one({"_id": "7"})
+        for target in earlier, new:
+            self.copy(self.url, target.client.url, "--replace")
+        self.assertEqual([values(earlier, name, "_id", "_id_type") for name in ("t", "later")], [[('"7"', None), ("8", None)], [('"7"', None)]])
+        self.assertEqual([values(new, name, "_id", "_id_type") for name in ("t", "later")], [[("7", "string"), ("8", "")], [("7", "string")]])
+
+    def test_a_copy_over_both_spellings_leaves_one(self):
+        for name in "earlier", "new":
+            self.db[name].insert_one({"_id": "7"})
         target = Target("postgres", self.daemon)
-        self.copy(self.url, target.client.url, "--source-option", "plain_values=false")
-        self.assertEqual(values(target, "t", "_id"), [('"7"',), ("8",)])
+        self.copy(self.url, target.client.url, "--table", "earlier", "--source-option", "plain_values=false")
+        self.copy(self.url, target.client.url, "--table", "new")
         self.copy(self.url, target.client.url, "--replace")
-        self.assertEqual(values(target, "t", "_id", "_id_type"), [("7", "string"), ("8", "")])
+        self.assertEqual([values(target, name, "_id", "_id_type") for name in ("earlier", "new")], [[("7", "string")]] * 2)
 
     def test_parquet_gets_typed_columns(self):
         self.db.orders.insert_many([dict(ORDER), {}])

@@ -1,15 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """From edition 4, a value has one spelling as a key and inside `doc`."""
 import math
+import shutil
 from datetime import datetime
 
 import bson
 
 from tests.servers.mongodb.columns_test import USER, Case, table_of
-from tests.servers.mongodb.documents import OID, VALUES
+from tests.servers.mongodb.documents import OID, VALUES, comparable
 from tests.servers.mongodb.mirror_case import Target
 from tests.servers.mongodb.mirror_test import IDS, SLOW
 from tests.support.command_line import main
+from tests.support.connector_files import job_section
+from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
 UUID = bson.Binary(USER.bytes, 4)
@@ -44,6 +47,28 @@ class Spellings(Case):
             self.db.t.delete_many({"n": {"$mod": [2, remainder]}})
             expect(1)
 
+    def check_lost_data_directory(self, *systems):
+        """Mirrors of edition 3, and then of edition 4, start over in edition 4."""
+        def rows(target, table):
+            found = [row | {"doc": comparable(row["doc"])} for row in target.client.rows(table_of(target, table))]
+            return sorted(map(str, (sorted(row.items()) for row in found)))
+
+        targets = [Target(system, self.daemon) for system in systems]
+        for edition, table in (3, "earlier"), (4, "new"):
+            self.db[table].insert_many([{"_id": key, "ref": UUID} for key in (UUID, "7", 7, "deleted")])
+            for target in targets:
+                self.job(target, edition=edition, tables=[table])
+            self.drain()
+            before = [rows(target, table) for target in targets]
+            self.assertEqual({"_id_type" in row for found in before for row in found}, {edition == 4})
+            self.db[table].delete_one({"_id": "deleted"})
+            shutil.rmtree(self.daemon.data)
+            self.declare(targets, {}, tables=[table])
+            self.drain()
+            for target, found in zip(targets, before, strict=True):
+                self.assertEqual(rows(target, table), [row for row in found if "deleted" not in row], target.system)
+            shutil.rmtree(self.daemon.data)
+
 
 class Sql(Spellings):
     def test_distinct_ids_stay_distinct_rows(self):
@@ -60,13 +85,14 @@ class Sql(Spellings):
         keys = SPELLINGS + [(text, text) for text in STRINGS]
         self.db.users.insert_many([{"_id": key, "n": n} for n, (key, _) in enumerate(keys)])
         self.db.orders.insert_many([{"user": key, "n": n} for n, (key, _) in enumerate(keys)])
-        self.db.days.insert_one({"_id": {"user": UUID, "day": datetime(2026, 3, 1)}, "price": 1})
+        self.db.days.insert_one({"_id": {"user": UUID, "day": datetime(2026, 3, 1)}, "price": 1, "empty": [b"", ""]})
         self.db.days.insert_many([{"price": price} for price in (math.nan, math.inf, -math.inf)])
         (target,) = self.declared({}, "postgres")
         self.drain()
         joined = target.client.sql("SELECT u._id FROM orders o JOIN users u ON u._id = o.doc->>'user' AND u.doc->'n' = o.doc->'n' ORDER BY u.doc->'n'")
         self.assertEqual([row["_id"] for row in joined], [text for _, text in keys])
-        self.assertEqual(target.client.sql("SELECT _id::jsonb = doc->'_id' AS same FROM days WHERE _id LIKE '{%'"), [{"same": True}])
+        self.assertEqual(target.client.sql("SELECT _id::jsonb = doc->'_id' AS same, doc->'empty' AS empty FROM days WHERE _id LIKE '{%'"),
+                         [{"same": True, "empty": ["", ""]}])
         prices = target.client.sql("SELECT (doc->>'price')::numeric::text AS price FROM days ORDER BY (doc->>'price')::float8")
         self.assertEqual([row["price"] for row in prices], ["-Infinity", "1", "Infinity", "NaN"])
 
@@ -128,13 +154,36 @@ class Sql(Spellings):
         self.daemon.stop()
         self.daemon.start()
         self.daemon.command("connector", "resume", "postgres_source")
-        expected = [{"_id": str(USER), "_id_type": ""}, {"_id": "7", "_id_type": ""}, {"_id": "7", "_id_type": "string"}]
-        wait_for(lambda: target.client.sql("SELECT _id, _id_type FROM t ORDER BY 1, 2") == expected, "the new keys", tolerate=(Exception,))
+        wait_for(lambda: "the snapshot of t is complete" in self.daemon.log(), "the reload")
+        self.db.t.insert_one({"_id": "8"})
+        wait_for(lambda: len(target.client.rows("t")) == 4, "the change after the reload")
+        self.assertEqual(target.client.sql("""SELECT * FROM t WHERE _id <> '"8"' ORDER BY _id"""), [row | {"ref": str(USER)} for row in before])
+
+    def test_a_table_keeps_its_spelling_without_the_data_directory(self):
+        self.check_lost_data_directory("postgres", "mysql", "sqlite")
+
+    def test_a_source_without_a_state_waits_for_the_destination(self):
+        self.db.t.insert_one({"_id": "7"})
+        (target,) = self.mirror("postgres")
+        self.drain()
+        shutil.rmtree(self.daemon.data)
+        self.db.t.insert_one({"_id": "8"})
+        sink = job_section("sink", "postgres_sink", url=f"postgres://sluice@127.0.0.1:{reserve_port()}/shop")
+        self.daemon.deploy("postgres", "edition = 4\n" + job_section("source", "mongodb_source", **self.source) + sink)
+        self.daemon.start()
+        wait_for(lambda: "existing tables of postgres_sink" in str(self.daemon.status("postgres_source")["last_error"]), "the waiting source")
+        self.declare([target], {})
+        self.daemon.command("reload")
+        wait_for(lambda: len(target.client.rows("t")) == 2, "the reload")
+        self.assertEqual(target.client.sql("SELECT * FROM t ORDER BY _id"), [{"_id": f'"{n}"', "doc": {"_id": n}} for n in "78"])
 
 
 class Stores(Spellings):
     def test_distinct_ids_stay_distinct_rows(self):
         self.check_every_id("clickhouse", "opensearch")
+
+    def test_a_table_keeps_its_spelling_without_the_data_directory(self):
+        self.check_lost_data_directory("clickhouse", "opensearch")
 
 
 if __name__ == "__main__":

@@ -29,6 +29,38 @@ bool keeps_earlier_spelling(std::string_view state) {
   return DocumentRows::lacks_plain_values(one_time ? one_time->job->scope : CaptureState::decode(state).layout);
 }
 
+// Lists the tables whose spelling the source would have to keep.
+std::string tables_to_match(const Settings& settings, const Context& context) {
+  if (!settings.sends_tables() || !DocumentRows(settings, settings.plain_values, /*context=*/nullptr).is_plain()) return "{}";
+  Database database(settings, context);
+  std::string result;
+  JsonWriter json(result, JsonWriter::Text::kUnchecked);
+  json.begin_object().key("tables").begin_array();
+  for (const auto& [name, id] : database.catalog().ids) {
+    json.begin_object().key("database").string(database.name()).key("schema").string("").key("name").string(name);
+    json.key("topic").string(DocumentRows::topic(database.name(), name)).end_object();
+  }
+  json.end_array().end_object();
+  return result;
+}
+
+// References cross collections, so all tables get one spelling. If they have both, the reload gives the newer one to all.
+std::string match_tables(const Settings& settings, const Context& context, const ActionRequest& request) {
+  JsonDocument document;
+  const JsonValue existing = document.parse(request.arguments)["existing"];
+  if (!existing.exists()) return tables_to_match(settings, context);
+  bool has_collection = false;
+  for (const JsonValue table : existing) {
+    for (const JsonValue column : table["columns"]) {
+      if (column.text() == mongodb::kKeyTypeColumn) return "{}";
+      has_collection = has_collection || column.text() == mongodb::kKeyColumn || column.text() == mongodb::kJsonColumn;
+    }
+  }
+  if (!has_collection) return "{}";
+  context.log(LogLevel::kInfo, "the existing tables have the keys of edition 3, so the source keeps that spelling");
+  return R"({"settings":{"plain_values":false}})";
+}
+
 // A comparison has no access to the state. Its columns come from the action `tables`, and so tell the mirror's spelling.
 bool compares_plain_values(const ActionRequest& request) {
   JsonDocument document;
@@ -110,6 +142,7 @@ std::string TableSource::list_tables() {
 }
 
 std::string TableSource::act_detached(const Settings& settings, const Context& context, const ActionRequest& request) {
+  if (request.name == "match_tables") return match_tables(settings, context, request);
   if (!settings.sends_tables()) refuse_action();
   if (request.name == mongodb::kDefinitions.name) return read_definitions(settings, context, request);
   Database database(settings, context);

@@ -23,6 +23,7 @@ class TableSource {
         {"position", "Tells how far the log has the server's changes.", ActionKind::kInstance, false},
         {"tables", "Lists the mirrored collections and their columns.", ActionKind::kInstance, false},
         {"identify", "Returns a text that differs between any two databases", ActionKind::kDetached, false},
+        {"match_tables", "Keeps the keys of existing tables, for a source without a state", ActionKind::kDetached, false},
         mongodb::kDefinitions,
         compare::kCatalog,
         compare::kDescribe,
