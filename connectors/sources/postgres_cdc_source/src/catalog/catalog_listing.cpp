@@ -163,7 +163,8 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
         WHERE relispartition),
       missing AS (SELECT DISTINCT root, attname AS name FROM tree JOIN pg_attribute ON attrelid = oid WHERE atthasmissing)
       SELECT attrelid, attnum, attname, atttypid, atttypmod, attisdropped, attgenerated, root IS NOT NULL,
-        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull, coalesce(d.oid, 0), coalesce({}, 0)
+        has_column_privilege(attrelid, attnum, 'SELECT') IS NOT FALSE, -- null if a migration has just dropped the column or table
+        attcollation, a.xmin, attnotnull, coalesce(d.oid, 0), coalesce({}, 0)
       FROM pg_attribute a LEFT JOIN missing ON root = attrelid AND name = attname
         LEFT JOIN pg_attrdef d ON attgenerated <> '' AND adrelid = attrelid AND adnum = attnum
       WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 ORDER BY 1, 2)",
