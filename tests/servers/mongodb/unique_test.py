@@ -164,9 +164,28 @@ class Unique(Shop):
         self.db.create_collection("next", collation=CASELESS).insert_one({"_id": "Bob"})
         self.db["next"].rename("users", dropTarget=True)
         wait_for(lambda: "mongodb.collation" in self.problems("mongodb"), "the warning")
+        self.await_equal([self.target])  # a write of the reload would create the dropped collection again
         self.copy.drop()
         self.daemon.command("connector", "snapshot", "mongodb", "users")
         wait_for(lambda: self.copy.find_one({"_id": "bob"}) and not self.problems("mongodb"), "the new collection")
+
+    def test_a_replaced_collection_without_a_collation_is_reported(self):
+        self.db.create_collection("users", collation=CASELESS).insert_one({"_id": "ann"})
+        self.mirror_users()
+        self.drain()
+        self.db["next"].insert_one({"_id": "Bob"})
+        self.db["next"].rename("users", dropTarget=True)
+        self.daemon.start()
+        self.await_equal([self.target])
+        self.assertEqual((self.copy.count_documents({"_id": "bob"}), self.problems("mongodb")), (1, ["mongodb.collation"]))
+        self.daemon.kill()
+        self.daemon.start()
+        self.await_streaming("mongodb", "users")
+        self.assertEqual(self.problems("mongodb"), ["mongodb.collation"])
+        self.copy.drop()
+        self.daemon.command("connector", "snapshot", "mongodb", "users")
+        self.await_equal([self.target])
+        self.assertEqual((self.copy.count_documents({"_id": "bob"}), self.problems("mongodb")), (0, []))
 
     def test_a_collation_that_the_source_lacks_merges_no_documents(self):
         self.mirror_users()

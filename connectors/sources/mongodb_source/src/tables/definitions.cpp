@@ -134,11 +134,12 @@ std::string DefinitionReader::read(const std::string& from, std::string resume_t
 }  // namespace
 
 std::string creation_options(const BsonValue& entry) {
+  if (!entry["options"].exists()) return "";
   const Bson options;
   for (const char* name : mongodb::kCreationOptions) {
     if (const BsonValue value = entry["options"][name]; value.exists()) bson_append_value(options.get(), name, -1, &value.raw());
   }
-  return bson_count_keys(options.get()) == 0 ? "" : extended_json(BsonValue(options), JsonFormat::kRelaxed, Commas::kBare);
+  return extended_json(BsonValue(options), JsonFormat::kRelaxed, Commas::kBare);
 }
 
 std::string read_definitions(const Settings& settings, const Context& context, const ActionRequest& request) {

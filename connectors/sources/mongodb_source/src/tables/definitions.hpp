@@ -10,7 +10,7 @@
 
 namespace sluice::mongodb_source {
 
-// The value of cdc::TableInfo::definition, for an entry of listCollections. Empty if the collection has none of those options.
+// The value of cdc::TableInfo::definition, for an entry of listCollections. Empty if the user may not list options.
 [[nodiscard]] std::string creation_options(const BsonValue& entry);
 
 // The action mongodb::kDefinitions.
