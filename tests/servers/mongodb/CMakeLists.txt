@@ -17,4 +17,5 @@ sluice_python_test(Mongodb.sharded failover_test.py ${with_sdk} ARGS ${CMAKE_BIN
 sluice_python_test(Mongodb.lagging_secondary failover_test.py ${with_sdk} ARGS ${CMAKE_BINARY_DIR} LaggingSecondary)
 set(suite_test_timeout 1500)
 sluice_python_test(Mongodb.restore restore_test.py ${with_sdk})
+sluice_python_test(Mongodb.shard_restore shard_restore_test.py ${with_sdk})
 sluice_python_test(Mongodb.failover_long failover_test.py ${with_sdk} ARGS ${CMAKE_BINARY_DIR} Failover.test_long)

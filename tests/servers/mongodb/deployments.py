@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A replica set of three members and a sharded cluster, both without logins, and backups of their files."""
+"""A replica set of three members and a sharded cluster, by default without logins, and backups of their files."""
 import contextlib
 import os
 import shutil
@@ -87,11 +87,11 @@ def primary_of(members: Sequence[Process]) -> Process:
     return wait_for(found, "a primary", seconds=300, interval=0.2, tolerate=(PyMongoError,))
 
 
-def sharded_cluster(deployment: Deployment) -> Process:
+def sharded_cluster(deployment: Deployment, *options: str) -> Process:
     """Returns the router of the shards `a` and `b`."""
-    (config,) = deployment.replica_set("settings", 1, "--configsvr")
-    router = deployment.launch(PROGRAMS / "mongos", f"--configdb=settings/{config.address}")
+    (config,) = deployment.replica_set("settings", 1, "--configsvr", *options)
+    router = deployment.launch(PROGRAMS / "mongos", f"--configdb=settings/{config.address}", *options)
     for name in "ab":
-        (shard,) = deployment.replica_set(name, 1, "--shardsvr")
+        (shard,) = deployment.replica_set(name, 1, "--shardsvr", *options)
         router.admin("addShard", f"{name}/{shard.address}", name=name)
     return router

@@ -9,13 +9,14 @@ import bson
 import pymongo
 
 from tests.servers.mongodb import adapter
-from tests.servers.mongodb.deployments import Backup
+from tests.servers.mongodb.deployments import Backup, Deployment, primary_of
 from tests.servers.mongodb.mirror_case import MirrorCase
 from tests.servers.mongodb.replica_set import ReplicaSet, running
 from tests.servers.mongodb_source.adapter import ShortOplog
 from tests.support.catalogue import PASSWORD, run
 from tests.support.command_line import main
 from tests.support.connector_files import job_section
+from tests.support.faulty_proxy import FaultyProxy
 from tests.support.waiting import wait_for
 
 SLOW = {"rate_limit": {"records_per_second": 100}, "batching": {"max_records": 20}}
@@ -27,29 +28,26 @@ class Standalone(adapter.Server):
         return [word for word in super().command() if word != "--auth"]
 
 
-class Restored(MirrorCase):
-    kind = ReplicaSet
-
-    def setUp(self):
-        self.server = self.enterContext(running(self.kind))
-        super().setUp()
-        self.open_shop()
+class RestoreCase(MirrorCase):
+    def add_reader(self, port):
         self.db.command("createUser", "reader", pwd=PASSWORD, roles=["read"])
-        self.source = {"url": f"mongodb://reader:{PASSWORD}@127.0.0.1:{self.server.port}/shop"}
-        self.db.orders.insert_many([{"_id": n} for n in range(3)])
+        self.source = {"url": f"mongodb://reader:{PASSWORD}@127.0.0.1:{port}/shop"}
 
-    def open_shop(self):
-        self.server.wait_for_primary()
-        self.db = self.enterContext(self.server.client()).shop
+    def stored_state(self, key):
+        return json.loads(self.daemon.run_json("state", "show", key)["state"]["bytes"])
 
-    def restore(self, backup):
-        backup.restore()
-        self.open_shop()
+    def roll_oplog(self):
+        """Waits until the primary's oplog has dropped every write so far."""
+        last = self.now()
 
-    def restart(self):
-        self.server.stop()
-        self.server.start()
-        self.open_shop()
+        def is_forgotten():
+            self.db.client.other.filler.replace_one({}, {"text": str(bson.ObjectId()) * 1000}, upsert=True)
+            return self.db.client.local["oplog.rs"].find_one()["ts"] > last
+
+        wait_for(is_forgotten, "the oplog to drop the last event", seconds=300, interval=0.2)
+
+    def assert_reloads(self, count, snapshots):
+        self.assertEqual((self.daemon.log().count(RESTORED), self.daemon.log().count("reading the snapshot")), (count, snapshots))
 
     def now(self):
         return wait_for(lambda: self.db.command("ping").get("operationTime"), "the server to load its signing keys", interval=0.2)
@@ -63,7 +61,7 @@ class Restored(MirrorCase):
         now = self.now()
 
         def token():
-            state = json.loads(self.daemon.run_json("state", "show", key)["state"]["bytes"])
+            state = self.stored_state(key)
             return bson.decode(base64.b64decode(state.get("resume_token") or state["token"]))["_data"]
 
         wait_for(lambda: int(token()[2:10], 16) > now.time + 1, "the token of an idle stream", interval=0.5, tolerate=(TypeError, KeyError))
@@ -89,6 +87,30 @@ class Restored(MirrorCase):
                            job_section("sink", "file_sink", path=self.daemon.root / "events.json"))
 
 
+class Restored(RestoreCase):
+    kind = ReplicaSet
+
+    def setUp(self):
+        self.server = self.enterContext(running(self.kind))
+        super().setUp()
+        self.open_shop()
+        self.add_reader(self.server.port)
+        self.db.orders.insert_many([{"_id": n} for n in range(3)])
+
+    def open_shop(self):
+        self.server.wait_for_primary()
+        self.db = self.enterContext(self.server.client()).shop
+
+    def restore(self, backup):
+        backup.restore()
+        self.open_shop()
+
+    def restart(self):
+        self.server.stop()
+        self.server.start()
+        self.open_shop()
+
+
 class Mirrors(Restored):
     def test_a_restore_while_the_job_runs_is_reloaded_once(self):
         targets = self.start_mirror("postgres", "mongodb")
@@ -102,7 +124,7 @@ class Mirrors(Restored):
         for target in targets:
             self.await_streaming(target.system, "orders")
             self.assertEqual(self.problems(target.system), [])
-        self.assertEqual((self.daemon.log().count(RESTORED), self.daemon.log().count("reading the snapshot")), (2, 4))
+        self.assert_reloads(2, snapshots=4)
 
     def test_a_restore_while_the_job_is_stopped_is_reloaded(self):
         targets = self.start_mirror("postgres")
@@ -143,6 +165,20 @@ class Mirrors(Restored):
         self.job(target)
         self.assertIn(RESTORED, self.drain())
         self.assert_equal([target])
+
+    def test_a_state_with_a_single_landmark_is_checked(self):
+        targets = self.start_mirror("postgres")
+        backup = Backup([self.server])
+        self.lose_orders(targets)
+        self.daemon.command("connector", "pause", "postgres_source")
+        wait_for(lambda: self.daemon.status("postgres_source")["state"] == "paused", "the paused source")
+        shown, state = self.daemon.run_json("state", "show", "postgres_source"), self.stored_state("postgres_source")
+        state["landmark"] |= state["landmark"].pop("shards")[""]
+        shown["state"]["bytes"] = json.dumps(state)
+        self.daemon.command("state", "import", "postgres_source", stdin=json.dumps(shown))
+        self.restore(backup)
+        self.daemon.command("connector", "resume", "postgres_source")
+        self.await_equal(targets)
 
     def test_mongorestore_replaces_the_rows(self):
         targets = self.start_mirror("postgres")
@@ -194,6 +230,117 @@ class Mirrors(Restored):
         wait_for(lambda: RESTORED in str(self.daemon.status("events_source")["last_error"]), "the other job to stop")
 
 
+class LastMoment(Restored):
+    """A read shows a change from just after the backup, and the server is lost before its stream has sent that change."""
+
+    def setUp(self):
+        super().setUp()
+        self.proxy = self.enterContext(FaultyProxy())
+        self.source = self.proxy.reroute(self.source)
+
+    def lose_the_next_read(self, target, has_sent):
+        backups, is_cut = [], []
+
+        def intercept(link, data):
+            if b"\x02find\0" in data and not backups:
+                backups.append(Backup([self.server]))
+                self.db.orders.update_one({"_id": 0}, {"$set": {"state": "lost"}})
+                self.db.orders.with_options(write_concern=pymongo.WriteConcern("majority")).delete_one({"_id": 1})
+            elif is_cut or (backups and b"\x12getMore\0" in data):
+                is_cut.append(link)
+                link.reset()
+
+        self.proxy.before_forwarding = intercept
+        self.daemon.start()
+        wait_for(lambda: is_cut and has_sent(), "the result of the read", tolerate=(TypeError,))
+        self.daemon.kill()
+        self.proxy.before_forwarding = lambda link, data: None
+        self.restore(backups[0])
+        output = self.drain()
+        self.assert_equal([target])
+        self.assertIn(RESTORED, output)
+
+    def test_in_a_snapshot(self):
+        self.lose_the_next_read(*self.mirror("postgres"), lambda: self.daemon.status("postgres_source")["source"]["appended"] >= 3)
+
+    def test_in_a_lookup(self):
+        (target,) = self.mirror("postgres")
+        self.drain()
+        self.db.orders.update_one({"_id": 0}, {"$set": {"state": "paid"}})
+        self.lose_the_next_read(target, lambda: target.client.sql("SELECT _id FROM orders WHERE doc->>'state' = 'lost'"))
+
+
+class Quiet(Restored):
+    """The last change has left the oplog before the job starts."""
+
+    kind = ShortOplog
+
+    def setUp(self):
+        super().setUp()
+        self.backup = Backup([self.server])
+        self.db.orders.delete_one({"_id": 0})
+        self.roll_oplog()
+
+    def test_a_restore_is_told_from_a_restart(self):
+        self.deploy_events()
+        targets = self.start_mirror("postgres")
+        self.restart()
+        for key in "postgres_source", "events_source":
+            self.await_idle_position(key)
+        self.assert_reloads(0, snapshots=1)
+        self.restore(self.backup)
+        self.await_equal(targets)
+        wait_for(lambda: RESTORED in str(self.daemon.status("events_source")["last_error"]), "the other job to stop")
+
+    def test_writes_after_the_restore_do_not_hide_it(self):
+        targets = self.mirror("postgres")
+        self.drain()
+        self.restore(self.backup)
+        self.db.orders.insert_many([{"_id": n} for n in range(3, 500)])
+        output = self.drain()
+        self.assert_equal(targets)
+        self.assertIn(RESTORED, output)
+
+    def test_an_oplog_that_rolls_on_is_no_restore(self):
+        targets = self.start_mirror("postgres")
+        self.roll_oplog()
+        self.await_idle_position("postgres_source")
+        self.restart()
+        self.db.orders.insert_one({"_id": "later"})
+        self.await_equal(targets)
+        self.assert_reloads(0, snapshots=1)
+
+    def test_a_server_that_refuses_explain_is_mirrored(self):
+        targets = self.mirror("postgres")
+        self.drain()
+        self.db.client.admin.command("configureFailPoint", "failCommand", mode="alwaysOn", data={"failCommands": ["explain"], "errorCode": 115})
+        targets += self.mirror("mongodb")
+        self.assertNotIn(RESTORED, self.drain())
+        self.assert_equal(targets)
+
+
+class QuietFailover(RestoreCase):
+    def test_a_member_with_a_longer_oplog_is_no_restore(self):
+        deployment = self.enterContext(Deployment())
+        members = [deployment.launch(adapter.PROGRAMS / "mongod", "--dbpath=data", "--replSet=rs", "--wiredTigerCacheSizeGB=0.5", "--syncdelay=1",
+                                     f"--oplogSize={size}", "--setParameter=periodicNoopIntervalSecs=1") for size in (1, 100)]
+        members[0].admin("replSetInitiate", {"_id": "rs", "members": [{"_id": n, "host": each.address} for n, each in enumerate(members)]})
+        self.assertIs(primary_of(members), members[0])
+        self.source = {"url": f"mongodb://{members[0].address},{members[1].address}/shop?replicaSet=rs"}
+        self.db = self.enterContext(pymongo.MongoClient(self.source["url"], w=2)).shop
+        self.db.orders.insert_many([{"_id": n} for n in range(3)])
+        self.roll_oplog()
+        targets = self.start_mirror("postgres")
+        self.assertEqual(self.stored_state("postgres_source")["landmark"]["shards"][""]["time"], 0)
+        members[0].admin("replSetStepDown", 300, secondaryCatchUpPeriodSecs=60)
+        self.assertIs(primary_of(members), members[1])
+        self.daemon.kill()
+        self.db.orders.insert_one({"_id": "later"})
+        self.daemon.start()
+        self.await_equal(targets)
+        self.assert_reloads(0, snapshots=1)
+
+
 class OtherEnvelopes(Restored):
     def test_a_restore_stops_the_source_until_it_starts_over(self):
         self.deploy_events(pipeline='[{"$project": {"documentKey": 1, "ns": 1, "wallTime": "$$NOW"}}]')
@@ -224,11 +371,7 @@ class Unchanged(Restored):
         self.db.other.rename("orders", dropTarget=True)
         self.await_equal(targets)
         self.await_streaming("postgres", "orders")
-        snapshots, last = self.daemon.log().count("reading the snapshot"), self.now()
-
-        def is_forgotten():
-            self.db.client.other.filler.replace_one({}, {"text": str(bson.ObjectId()) * 1000}, upsert=True)
-            return self.db.client.local["oplog.rs"].find_one()["ts"] > last
+        snapshots = self.daemon.log().count("reading the snapshot")
 
         def restart():
             self.restart()
@@ -236,7 +379,7 @@ class Unchanged(Restored):
                 self.await_idle_position(key)
 
         restart()
-        wait_for(is_forgotten, "the oplog to drop the last event", seconds=300, interval=0.2)
+        self.roll_oplog()
         restart()
         self.db.orders.insert_one({"_id": "later"})
         self.await_equal(targets)

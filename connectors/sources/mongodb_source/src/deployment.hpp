@@ -13,7 +13,7 @@ class Deployment {
       : settings_(settings),
         filter_(settings.debezium),
         session_(new Session(settings, context)),
-        history_(*session_, context, settings.database, settings.collection) {}
+        history_(*session_, context, {.database = settings.database, .collection = settings.collection}) {}
 
   [[nodiscard]] History& history() { return history_; }
   // The cluster time of the server's latest write.

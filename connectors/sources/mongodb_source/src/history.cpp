@@ -4,148 +4,126 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <numeric>
 
 #include <sluice/time/rfc3339.hpp>
 
 namespace sluice::mongodb_source {
 namespace {
 
-constexpr std::int64_t kClusterSecond = std::int64_t{1} << 32U;
-constexpr std::int32_t kScanEvents = 1000;
-constexpr Duration kScanWait{1};
-constexpr Duration kCheckWait{20};
-constexpr std::uint64_t kSearchNsMax = 5'000'000'000;
-constexpr std::uint64_t kSearchSpacingNs = 1'000'000'000;
-constexpr std::uint64_t kPausePerSearchTime = 20;
+constexpr Duration kSearchTime{5000};
+constexpr Duration kShardSearchTimeMin{1000};
+constexpr std::uint64_t kShardListingSpacingNs = 10'000'000'000;
 
-std::int64_t time_of_event(const BsonValue& event) {
-  return time_of_token(event["_id"].bytes());
+Landmark read_landmark(JsonValue value) {
+  const auto number = [&](const char* name) { return value[name].as_int64().value_or(0); };
+  return {.time = number("time"),
+          .wall_ms = number("wall_ms"),
+          .span = {.from = number("span_from"), .until = number("span_until"), .entries = number("span_entries")}};
 }
 
 }  // namespace
 
-void Landmark::write(JsonWriter& json) const {
-  json.begin_object().key("scope").string(scope).key("time").number(time).key("wall_ms").number(wall_ms).end_object();
-}
-
-Landmark Landmark::read(JsonValue value) {
-  return {.scope = std::string(value["scope"].text()),
-          .time = value["time"].as_int64().value_or(0),
-          .wall_ms = value["wall_ms"].as_int64().value_or(0)};
-}
-
-History::History(Session& session, const Context& context, std::string database, std::string collection)
-    : session_(session), context_(context), database_(std::move(database)), collection_(std::move(collection)) {}
-
-Bson History::request(std::int64_t from, std::int32_t first_batch) const {
-  const Bson options;
-  append_cluster_time(options, "startAtOperationTime", from);
-  std::vector<Bson> stages;
-  stages.emplace_back(BCON_NEW("$project", "{", "wallTime", BCON_BOOL(true), "}"));
-  return change_stream_request(database_, collection_, options, std::move(stages), first_batch);
-}
-
-// Resuming after the event's token would fail only once a later event arrives.
-bool History::has_event(const Landmark& landmark) {
-  Cursor stream = open(request(landmark.time, 0));
-  if (session_.time() < landmark.time) throw_server_behind();
-  const auto is_landmark = [&](const BsonValue& event) {
-    const std::int64_t wall_ms = event["wallTime"].number();
-    return time_of_event(event) == landmark.time && (wall_ms == landmark.wall_ms || wall_ms == 0 || landmark.wall_ms == 0);
-  };
-  bool is_found = false;
-  // The server scans the oplog until the batch is full, and the first event is usually the wanted one.
-  for (std::int32_t size = 1; !is_found && !stream.has_ended() && time_of_token(stream.resume_token()) <= landmark.time;) {
-    const std::vector<BsonValue> events = stream.next(kCheckWait, size);
-    is_found = std::ranges::any_of(events, is_landmark);
-    if (!events.empty()) size = kScanEvents;
+void Landmarks::write(JsonWriter& json) const {
+  json.begin_object().key("scope").string(scope).key("shards").begin_object();
+  for (const auto& [shard, landmark] : shards) {
+    json.key(shard).begin_object().key("time").number(landmark.time).key("wall_ms").number(landmark.wall_ms);
+    if (const Landmark::Span& span = landmark.span; span.entries > 0)
+      json.key("span_from").number(span.from).key("span_until").number(span.until).key("span_entries").number(span.entries);
+    json.end_object();
   }
-  if (!stream.has_ended()) stream.kill();
-  return is_found;
+  json.end_object().end_object();
 }
 
-std::optional<std::string> History::find_loss(const Landmark& landmark) {
-  try {
-    if (landmark.scope != scope_ || landmark.time == 0 || has_event(landmark)) return std::nullopt;
-  } catch (const HistoryLost&) {
-    return std::nullopt;
-  }
-  return fmt::format("the server no longer has a change that it had at {}, so it was restored or replaced",
-                     us_to_rfc3339(std::int64_t{seconds_of(landmark.time)} * 1'000'000));
+Landmarks Landmarks::read(JsonValue value) {
+  Landmarks landmarks{.scope = std::string(value["scope"].text())};
+  // A state without `shards` has at most one event.
+  if (const Landmark only = read_landmark(value); only.time != 0) landmarks.shards[""] = only;
+  for (const JsonValue shard : value["shards"]) landmarks.shards[std::string(shard.key())] = read_landmark(shard);
+  return landmarks;
 }
 
-History::Scan History::scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& last) {
-  // A replica set takes a time limit only for the first batch. A router's later batches end with their wait.
-  Bson limited = request(from, kScanEvents);
-  const std::uint64_t left_ns = deadline_ns - std::min(deadline_ns, context_.monotonic_ns());
-  bson_append_int64(limited.get(), "maxTimeMS", -1, static_cast<std::int64_t>(left_ns / 1'000'000) + 1);
-  // This makes an idle shard advance its oplog. The stream would otherwise wait for the shard's next periodic write.
-  read_majority_after(limited, until);
+// The role `read` may not run listShards, but a router's plan names them.
+void History::list_shards() {
+  std::set<std::string> found;
   try {
-    Cursor stream = open(std::move(limited));
-    bool is_complete = false;
-    for (std::int64_t count = 0;
-         stream.is_unread() || (!is_complete && count < kScanEvents && !stream.has_ended() && context_.monotonic_ns() < deadline_ns);) {
-      const std::vector<BsonValue> events = stream.next(kScanWait, kScanEvents);
-      count += std::ssize(events);
-      if (!events.empty()) last = {.scope = scope_, .time = time_of_event(events.back()), .wall_ms = events.back()["wallTime"].number()};
-      is_complete = time_of_token(stream.resume_token()) >= until;
+    const Bson plan = is_router_ ? oplog("").plan() : Bson();
+    for (const BsonValue& shard : BsonValue(plan)["shards"].members()) found.emplace(shard.name());
+    for (const std::string& shard : found) {
+      if (!shards_.contains(shard)) static_cast<void>(oplog(shard).plan());
     }
-    if (!stream.has_ended()) stream.kill();
-    return is_complete ? Scan::kComplete : Scan::kPartial;
-  } catch (const HistoryLost&) {
-    return Scan::kBeforeOplog;
-  } catch (const TimeLimitExceeded&) {
-    return Scan::kTimedOut;
+  } catch (const Refused&) {
+    found.clear();
   }
+  shards_ = found.empty() ? std::set<std::string>{""} : std::move(found);
+  next_listing_ns_ = context_.monotonic_ns() + kShardListingSpacingNs;
 }
 
-// A change stream reads only forward. The search steps back by growing spans, and bisects once it has gone too far.
-Landmark History::search(Landmark last) {
-  const std::uint64_t start_ns = context_.monotonic_ns();
-  const std::uint64_t deadline_ns = start_ns + kSearchNsMax;
-  const std::int64_t now = session_.time();
-  if (now == 0) throw_server_behind();                      // it has just started, and cannot sign a time yet
-  std::int64_t low = std::max(last.time, searched_until_);  // nothing more can be learned up to this time
-  std::int64_t high = now + 1;                              // no event has this time or a later one
-  bool bisects = false;
-  for (std::int64_t span = 0; high - low > 1 && context_.monotonic_ns() < deadline_ns;) {
-    // A scan without events reads the oplog to its end, so the second after a found event is read in order.
-    const std::int64_t middle = low == last.time && high - low <= kClusterSecond ? low + 1 : std::midpoint(low, high);
-    // A router's stream that starts at `now` would have reached it before reading anything.
-    const std::int64_t from = std::min(now - 1, bisects ? middle : std::max(now - 1 - span, low + 1));
-    span = std::max(kClusterSecond, span + std::min(span, now - span));
-    const Scan result = scan(from, now, deadline_ns, last);
-    if (result == Scan::kComplete && last.time < from) {
-      high = from;
-    } else if (result == Scan::kComplete || result == Scan::kTimedOut || from == now - 1) {
-      break;
-    } else {
-      low = std::max(from, last.time);
-      bisects = true;
+std::optional<std::string> History::find_loss(const Landmarks& known, std::string_view token) {
+  is_router_ = session_.is_router();
+  list_shards();
+  covered_ = time_of_token(token);
+  if (known.scope != scope_name_) return std::nullopt;
+  bool has_checked = false;
+  for (const auto& [shard, landmark] : known.shards) {
+    if (!shard.empty() && !shards_.contains(shard)) continue;
+    has_checked = true;
+    if (const std::optional<std::int64_t> time = oplog(shard).find_loss(landmark, covered_)) {
+      return fmt::format("the {} no longer has a change that it had at {}, so it was restored or replaced",
+                         shard.empty() ? "server" : "shard " + shard, us_to_rfc3339(std::int64_t{seconds_of(*time)} * 1'000'000));
     }
   }
-  searched_until_ = now;
-  const std::uint64_t end_ns = context_.monotonic_ns();
-  next_search_ns_ = end_ns + std::max(kSearchSpacingNs, (end_ns - start_ns) * kPausePerSearchTime);
-  return last;
+  const bool hides_shards = is_router_ && shards_.contains("");
+  if (has_checked || known.shards.empty() || hides_shards) return std::nullopt;
+  return "the server has none of its former shards, so it was restored or replaced";
 }
 
-Landmark History::establish(const Landmark& known) {
-  return known.scope == scope_ ? known : search({.scope = scope_});
+bool History::has_all(const Landmarks& known) const {
+  return known.scope == scope_name_ && std::ranges::all_of(shards_, [&](const std::string& shard) { return known.shards.contains(shard); });
 }
 
-Landmark History::refresh(const Landmark& known) {
-  return context_.monotonic_ns() < next_search_ns_ ? known : search(known);
+Landmarks History::establish(const Landmarks& known) {
+  if (has_all(known)) return known;
+  static_cast<void>(session_.time());
+  return cover(known);
 }
 
-Landmark History::follow(const Landmark& known, const BsonValue& last, bool trusts_wall_time) {
-  const Landmark event{.scope = scope_, .time = time_of_event(last), .wall_ms = trusts_wall_time ? last["wallTime"].number() : 0};
-  const Landmark& latest = event.time > known.time ? event : known;
-  // A lookup reads the document as it is now.
-  const bool is_behind = context_.wall_us() / 1'000'000 > std::int64_t{seconds_of(event.time)} + 1;
-  return is_behind ? refresh(latest) : latest;
+Landmarks History::cover(const Landmarks& known) {
+  if (context_.monotonic_ns() >= next_listing_ns_) list_shards();
+  try {
+    return search(known);
+  } catch (const Refused&) {
+    if (!is_router_) throw;
+  }
+  // The source's stream must stay open, because a new one cannot start before the removal of a shard.
+  list_shards();
+  return search(known);
+}
+
+Landmarks History::search(const Landmarks& known) {
+  // A router's reply can have the time of a single shard.
+  const std::int64_t now = is_router_ ? session_.time() : session_.reply_time();
+  if (now == 0) throw_server_behind();  // it has just started, and cannot sign a time yet
+  const Duration limit = std::max<Duration>(kSearchTime / std::ssize(shards_), kShardSearchTimeMin);
+  Landmarks found{.scope = scope_name_};
+  for (const std::string& shard : shards_) {
+    const auto before = known.shards.find(shard);
+    const bool is_new = known.scope != scope_name_ || before == known.shards.end();
+    const Landmark& after = found.shards[shard] =
+        oplog(shard).search(is_new ? Landmark() : before->second, is_new ? 0 : covered_, now, limit);
+    // The connection to a router outlasts a shard's restore. The next session reports the loss.
+    if (is_router_ && !is_new && after != before->second && oplog(shard).find_loss(before->second, covered_))
+      throw CursorExpired("mongodb.server", "a shard has restarted");
+  }
+  covered_ = now;
+  return found;
+}
+
+Landmarks History::follow(Landmarks known, const Cursor& stream, std::span<const BsonValue> events, bool has_pipeline) {
+  // A router's stream does not name an event's shard, and hides the migrations of chunks.
+  if (is_router_) return events.empty() && context_.monotonic_ns() < next_listing_ns_ ? known : cover(known);
+  if (!events.empty() && has_all(known)) known.shards.at("").advance(events.back(), !has_pipeline);
+  if (!has_pipeline) covered_ = std::max(covered_, time_of_token(stream.resume_token()));
+  return events.empty() ? known : cover(known);
 }
 
 }  // namespace sluice::mongodb_source

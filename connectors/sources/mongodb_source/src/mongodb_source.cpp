@@ -30,7 +30,7 @@ void MongodbSource::with_server(const std::function<void()>& work) {
 // Records that have been sent cannot be withdrawn, so only the user can decide to start over.
 void MongodbSource::connect() {
   server_.emplace(settings_, context_);
-  if (const auto loss = server_->history().find_loss(position_.landmark)) {
+  if (const auto loss = server_->history().find_loss(position_.landmarks, position_.token)) {
     throw FatalError("mongodb.position_lost", *loss,
                      {.hint = "Consumers have changes that the server has lost. " + restart_hint(settings_, context_)});
   }
@@ -52,9 +52,9 @@ void MongodbSource::open(std::optional<std::string_view> state) {
 void MongodbSource::start() {
   changes_.emplace(server_->watch(position_.token));
   opened_at_ = server_->time();
-  const Landmark landmark = server_->history().establish(position_.landmark);
-  if (!position_.token.empty()) return queue_landmark(landmark);
-  Position first{.name = settings_.position_name, .token = changes_->resume_token(), .copy_time = opened_at_, .landmark = landmark};
+  const Landmarks landmarks = server_->history().establish(position_.landmarks);
+  if (!position_.token.empty()) return queue_landmarks(landmarks);
+  Position first{.name = settings_.position_name, .token = changes_->resume_token(), .copy_time = opened_at_, .landmarks = landmarks};
   if (settings_.snapshot) {
     for (Position::Copy& copy : server_->collections()) first.copies.push_back(std::move(copy));
     // Debezium's envelope marks the snapshot's last document, so the last collection should have one.
@@ -120,7 +120,7 @@ void MongodbSource::read_copy() {
     copy_.emplace(server_->copy(position_));
   }
   std::vector<BsonValue> events = copy_->next();
-  queue_landmark(server_->history().refresh(position_.landmark));
+  queue_landmarks(server_->history().cover(position_.landmarks));
   const std::string held = std::exchange(held_event_, "");
   if (!held.empty()) events.insert(events.begin(), BsonValue(held));
   if (!copy_->has_ended() && !events.empty()) {
@@ -153,8 +153,7 @@ void MongodbSource::read_changes() {
   const bool is_new = changes_->is_unread();
   const std::vector<BsonValue> events = changes_->next(kChangeWait);
   const bool has_ended = changes_->has_ended();
-  // A pipeline can change an event's wallTime.
-  if (!events.empty()) queue_landmark(server_->history().follow(position_.landmark, events.back(), settings_.stages().empty()));
+  queue_landmarks(server_->history().follow(position_.landmarks, *changes_, events, !settings_.stages().empty()));
   const auto queue_token = [this](std::string token) { queue([token = std::move(token)](Position& position) { position.token = token; }); };
   for (const BsonValue& event : events) {
     // An `invalidate` event follows the drop or rename of the watched name. The pipeline may have removed its operationType.
@@ -174,8 +173,8 @@ void MongodbSource::read_changes() {
   if (has_ended) changes_.reset();
 }
 
-void MongodbSource::queue_landmark(Landmark landmark) {
-  if (landmark != position_.landmark) queue([landmark = std::move(landmark)](Position& position) { position.landmark = landmark; });
+void MongodbSource::queue_landmarks(Landmarks landmarks) {
+  if (landmarks != position_.landmarks) queue([landmarks = std::move(landmarks)](Position& position) { position.landmarks = landmarks; });
 }
 
 void MongodbSource::queue_records(const BsonValue& event, bool ends_copy) {

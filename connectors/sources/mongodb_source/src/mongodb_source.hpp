@@ -57,7 +57,7 @@ class MongodbSource final : public Source {
   [[nodiscard]] bool queue_heartbeat();
   void queue_records(const BsonValue& event, bool ends_copy = false);
   void queue(Advance advance) { steps_.push_back({.advance = std::move(advance)}); }
-  void queue_landmark(Landmark landmark);
+  void queue_landmarks(Landmarks landmarks);
   void queue_copies(const std::vector<debezium::Signal>& signals);
   [[nodiscard]] std::vector<debezium::Signal> signals_in(const BsonValue& event) const;
 

@@ -26,7 +26,7 @@ Position Position::decode(std::string_view state) {
                     .copied_id = base64_decode(root["copied_id"].text()).value_or(""),
                     .copy_time = root["copy_time"].as_int64().value_or(0),
                     .signal_cursor = std::string(root["signal_cursor"].text()),
-                    .landmark = Landmark::read(root["landmark"])};
+                    .landmarks = Landmarks::read(root["landmark"])};
   if (!BsonValue(position.token)["_data"].exists()) throw unreadable();
   for (const JsonValue copy : root["copies"]) {
     position.copies.push_back({{std::string(copy["db"].text()), std::string(copy["coll"].text())},
@@ -49,7 +49,7 @@ std::string Position::encode() const {
   }
   json.end_array().key("copied_id").string(base64_encode(copied_id)).key("copy_time").number(copy_time);
   if (!signal_cursor.empty()) json.key("signal_cursor").string(signal_cursor);
-  landmark.write(json.key("landmark"));
+  landmarks.write(json.key("landmark"));
   json.end_object();
   return out;
 }

@@ -23,7 +23,7 @@ struct Position {
   std::string copied_id{};     // BSON of {_id: ...} for the last emitted document of the first copy; empty at its start
   std::int64_t copy_time = 0;  // the copies must see every write up to this cluster time
   std::string signal_cursor{};
-  Landmark landmark{};
+  Landmarks landmarks{};
 
   // Throws FatalError.
   [[nodiscard]] static Position decode(std::string_view state);

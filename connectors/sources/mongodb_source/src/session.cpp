@@ -12,14 +12,21 @@ namespace {
 
 constexpr Duration kCancelledRequestWait{500};
 
+constexpr std::uint32_t kFailedToParse = 9;
 constexpr std::uint32_t kUnauthorized = 13;
 constexpr std::uint32_t kCursorNotFound = 43;
 constexpr std::uint32_t kMaxTimeExpired = 50;
+constexpr std::uint32_t kCommandNotFound = 59;
+constexpr std::uint32_t kShardNotFound = 70;
+constexpr std::uint32_t kCommandNotSupported = 115;
 constexpr std::uint32_t kInvalidResumeToken = 260;
 constexpr std::uint32_t kChangeStreamFatalError = 280;
 constexpr std::uint32_t kChangeStreamHistoryLost = 286;
+constexpr std::uint32_t kAtlasError = 8000;
 constexpr std::uint32_t kObjectTooLarge = 10334;
+constexpr std::uint32_t kUnknownField = 40415;
 constexpr std::uint32_t kNotReplicated = 40573;
+constexpr std::uint32_t kNoPassthroughToConfigShard = 6273803;
 
 }  // namespace
 
@@ -102,11 +109,22 @@ Bson Session::command(const std::string& database, Bson request) {
     return ok;
   });
   if (!succeeded) throw_error();
+  reply_time_ = BsonValue(reply_)["operationTime"].number();
   return std::move(reply_);
 }
 
 std::int64_t Session::time() {
-  return BsonValue(command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
+  command("admin", Bson(BCON_NEW("ping", BCON_INT32(1))));
+  return reply_time_;
+}
+
+bool Session::is_router() {
+  return BsonValue(command("admin", Bson(BCON_NEW("hello", BCON_INT32(1)))))["msg"].text() == "isdbgrid";
+}
+
+Duration Session::request_limit() const {
+  const std::int32_t timeout_ms = mongoc_uri_get_option_as_int32(mongoc_client_get_uri(connection_.get()), MONGOC_URI_SOCKETTIMEOUTMS, 0);
+  return Duration((timeout_ms > 1 ? timeout_ms : MONGOC_DEFAULT_SOCKETTIMEOUTMS) / 2);
 }
 
 void Session::list(const std::string& database, const std::string& name, const std::function<void(const BsonValue&)>& visit) {
@@ -142,6 +160,14 @@ void Session::throw_error() const {
     case kUnauthorized:
       throw Unauthorized("mongodb.server", text,
                          {.hint = "Log in as a user with the role read on the database, or readAnyDatabase to read all databases."});
+    case kFailedToParse:
+    case kCommandNotFound:
+    case kShardNotFound:
+    case kCommandNotSupported:
+    case kAtlasError:
+    case kUnknownField:
+    case kNoPassthroughToConfigShard:
+      throw Refused("mongodb.server", text);
     case kNotReplicated:
       throw ConnectorError("mongodb.server", "the server is standalone, but change streams need a replica set",
                            {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});

@@ -14,9 +14,15 @@ class CursorExpired : public ConnectorError {
   using ConnectorError::ConnectorError;
 };
 
-class Unauthorized : public ConnectorError {
+// The server does not offer this request, so repeating it would not help.
+class Refused : public ConnectorError {
  public:
   using ConnectorError::ConnectorError;
+};
+
+class Unauthorized : public Refused {
+ public:
+  using Refused::Refused;
 };
 
 // A request has exceeded its maxTimeMS.
@@ -48,7 +54,7 @@ void read_majority_after(const Bson& request, std::int64_t time);
 // The sentence that tells how to discard the stored position.
 [[nodiscard]] std::string restart_hint(const Settings& settings, const Context& context);
 
-// Sends commands in one session to one server, as cursors require. After any exception but Unauthorized, HistoryLost and
+// Sends commands in one session to one server, as cursors require. After any exception but Refused, HistoryLost and
 // TimeLimitExceeded, it may only be destroyed.
 class Session {
  public:
@@ -66,6 +72,11 @@ class Session {
   Bson command(const std::string& database, Bson request);
   // The cluster time of the server's latest write. A standalone server has none, and gives 0.
   [[nodiscard]] std::int64_t time();
+  // The cluster time in the latest reply. No earlier read from a replica set has seen a later write.
+  [[nodiscard]] std::int64_t reply_time() const { return reply_time_; }
+  [[nodiscard]] bool is_router();
+  // The longest maxTimeMS that ends a request well before the connection's timeout.
+  [[nodiscard]] Duration request_limit() const;
   // Visits each entry of listCollections. An empty `name` lists all. An entry has no UUID if the user may not see it.
   void list(const std::string& database, const std::string& name, const std::function<void(const BsonValue&)>& visit);
 
@@ -79,6 +90,7 @@ class Session {
   Bson options_;  // name the session and the server
   Bson request_;
   Bson reply_;
+  std::int64_t reply_time_ = 0;
   bson_error_t error_{};
 };
 

@@ -33,7 +33,7 @@ CaptureState starting_state(const Settings& settings, const Context& context, co
   state.position_name = settings.position_name;
   state.database = database;
   state.token.clear();
-  state.landmark = {};
+  state.landmarks = {};
   state.reading.clear();
   state.edit_tables([](CaptureState::Tables& tables) {
     for (auto& [name, table] : tables) table.phase = CaptureState::Table::Phase::kIncomplete;
@@ -80,7 +80,7 @@ void Capture::with_server(const std::function<void()>& work) {
 // The token precedes the list of collections and the snapshots, so the stream has every change that they miss.
 void Capture::connect() {
   database_.emplace(settings_, context_);
-  const std::optional<std::string> loss = database_->history().find_loss(events_.state().landmark);
+  const std::optional<std::string> loss = database_->history().find_loss(events_.state().landmarks, events_.state().token);
   const std::string token = loss ? "" : events_.state().token;
   stream_.emplace(database_->watch(token));
   // A snapshot from a lagging secondary would undo changes that have been sent.
@@ -89,14 +89,14 @@ void Capture::connect() {
   if (!events_.state().token.empty() && database_->catch_up() < needed) throw_server_behind();
   if (started_at_ == 0 || loss) {
     const std::string start = token.empty() ? stream_->resume_token() : token;
-    Landmark landmark = database_->history().establish(loss ? Landmark() : events_.state().landmark);
+    Landmarks landmarks = database_->history().establish(loss ? Landmarks() : events_.state().landmarks);
     awaited_ = started_at_ = database_->catch_up();
     if (loss) {
       context_.log(LogLevel::kWarn, *loss + "; every collection is read again");
       const CaptureState before = events_.state();
       for (const auto& [name, table] : before.tables()) events_.invalidate(name);
     }
-    events_.start(start, std::move(landmark));
+    events_.start(start, std::move(landmarks));
   }
   list_collections();
 }
@@ -177,6 +177,7 @@ void Capture::read_snapshot() {
     next_status_ns_ = 0;
   }
   const std::vector<BsonValue> documents = database_->read_chunk(state.reading, state.cursor);
+  events_.set_landmarks(database_->history().cover(state.landmarks));
   if (!documents.empty()) return events_.snapshot_rows(documents);
   // The end marker would replace the target's rows with a part of them.
   if (!database_->has(state.reading, state.tables().at(state.reading).id)) return list_collections();
@@ -188,8 +189,7 @@ void Capture::read_changes(Duration wait, std::uint32_t events_max) {
   if (!stream_) stream_.emplace(database_->watch(events_.state().token));
   const bool is_new = stream_->is_unread();
   const std::vector<BsonValue> events = stream_->next(wait, static_cast<std::int32_t>(std::min(events_max, kBatchEventsMax)));
-  if (!events.empty())
-    events_.set_landmark(database_->history().follow(events_.state().landmark, events.back(), /*trusts_wall_time=*/true));
+  events_.set_landmarks(database_->history().follow(events_.state().landmarks, *stream_, events, /*has_pipeline=*/false));
   for (const BsonValue& event : events) take_event(event);
   if (!events.empty()) database_->require_time(events.back()["clusterTime"].number());
   lag_ms_ = events.empty() ? 0 : std::max<std::int64_t>((context_.wall_us() - wall_us_of(events.back())) / 1000, 1);

@@ -35,7 +35,7 @@ std::string CaptureState::encode() const {
   json.begin_object().key("generation").string(generation).key("layout").string(layout).key("position_name").string(position_name);
   json.key("database").string(database).key("resume_token").string(base64_encode(token)).key("commit").number(commit);
   json.key("reading").string(reading).key("cursor").string(cursor).key("rows").number(rows);
-  landmark.write(json.key("landmark"));
+  landmarks.write(json.key("landmark"));
   json.key("collections").raw(shared_->encoded).end_object();
   return out;
 }
@@ -62,7 +62,7 @@ CaptureState CaptureState::decode(std::string_view text) {
   state.reading = root["reading"].text();
   state.cursor = root["cursor"].text();
   state.rows = static_cast<std::uint64_t>(root["rows"].as_int64().value_or(0));
-  state.landmark = Landmark::read(root["landmark"]);
+  state.landmarks = Landmarks::read(root["landmark"]);
   state.edit_tables([&](Tables& tables) {
     constexpr auto kIncomplete = static_cast<std::int64_t>(Table::Phase::kIncomplete);
     for (const JsonValue table : root["collections"]) {

@@ -40,7 +40,7 @@ struct CaptureState {
   std::string reading = {};  // the collection whose snapshot is running
   std::string cursor = {};   // its last sent key
   std::uint64_t rows = 0;    // sent of it
-  Landmark landmark = {};
+  Landmarks landmarks = {};
 
   // These two are not stored.
   std::int64_t through = 0;   // every change up to this cluster time has been sent

@@ -34,7 +34,7 @@ Database::Database(const Settings& settings, const Context& context)
     : settings_(settings),
       name_(mirrored_database(settings)),
       session_(new Session(settings, context)),
-      history_(*session_, context, name_, settings.collection) {}
+      history_(*session_, context, {.database = name_, .collection = settings.collection}) {}
 
 std::int64_t Database::catch_up() {
   require_time(session_->time());

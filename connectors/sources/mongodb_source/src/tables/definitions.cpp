@@ -60,8 +60,7 @@ std::map<std::string, Bson> DefinitionReader::list(bool is_first_page) {
   });
   if (!is_first_page) return entries;
   left_out_ = std::move(unsupported);
-  if (BsonValue(session_->command("admin", Bson(BCON_NEW("hello", BCON_INT32(1)))))["msg"].text() == "isdbgrid")
-    left_out_.emplace_back("any shard keys");
+  if (session_->is_router()) left_out_.emplace_back("any shard keys");
   if (settings_.raw_bson) return entries;
   left_out_ = {"any options, indexes and views, because the documents are stored in the field doc"};
   return {};

@@ -20,9 +20,10 @@ bool Lookups::withdraw(const std::string& collection, const std::string& key) {
   return !withdrawn.empty() && withdrawn.mapped().is_insert;
 }
 
-void Lookups::serve_some(Database& database, TableEvents& events) {
+std::size_t Lookups::fetch(Database& database, const TableEvents& events, std::vector<Result>& results) {
   auto& [collection, requests] = *pending_.begin();
   const bool is_wanted = events.takes_change(collection, std::numeric_limits<std::int64_t>::max());
+  std::size_t bytes = 0;
   if (is_wanted && !requests.empty()) {
     if (!cursor_) {
       std::vector<std::string> keys;
@@ -32,17 +33,33 @@ void Lookups::serve_some(Database& database, TableEvents& events) {
     }
     for (const BsonValue& document : cursor_->next()) {
       auto served = requests.extract(key_of(document));
-      if (!served.empty())
-        events.put(collection, served.mapped().is_insert ? 'c' : 'u', std::move(served.key()), document, served.mapped().time_us);
+      if (!served.empty()) results.push_back({collection, std::move(served.key()), served.mapped(), std::string(document.bytes())});
+      bytes += document.bytes().size();
     }
-    if (!cursor_->has_ended() && !requests.empty()) return;
+    if (!cursor_->has_ended() && !requests.empty()) return bytes;
     for (const auto& [key, request] : requests) {
-      if (request.may_delete) events.remove(collection, key, request.time_us);
+      if (request.may_delete) results.push_back({collection, key, request, ""});
     }
   }
   if (cursor_ && !cursor_->has_ended()) cursor_->kill();
   cursor_.reset();
   pending_.erase(pending_.begin());
+  return bytes;
+}
+
+// The reads of several collections share one search for landmarks.
+void Lookups::serve_some(Database& database, TableEvents& events) {
+  constexpr std::size_t kHeldBytes = 2U << 20U;
+  std::vector<Result> results;
+  for (std::size_t bytes = 0; !pending_.empty() && bytes < kHeldBytes;) bytes += fetch(database, events, results);
+  if (!results.empty()) events.set_landmarks(database.history().cover(events.state().landmarks));
+  for (auto& [collection, key, request, document] : results) {
+    if (document.empty()) {
+      events.remove(collection, std::move(key), request.time_us);
+    } else {
+      events.put(collection, request.is_insert ? 'c' : 'u', std::move(key), BsonValue(document), request.time_us);
+    }
+  }
 }
 
 void Lookups::clear() {

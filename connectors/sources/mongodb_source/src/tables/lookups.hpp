@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 #include "database.hpp"
 #include "table_events.hpp"
@@ -25,12 +26,22 @@ class Lookups {
   void add(const std::string& collection, std::string key, Request request);
   // Withdraws the request for a document whose whole state a later event has. Returns whether that was a request for an insert.
   bool withdraw(const std::string& collection, const std::string& key);
-  // Sends the documents of one response. Requests must not be added until all have been served.
+  // Sends the documents of a few responses. Requests must not be added until all have been served.
   void serve_some(Database& database, TableEvents& events);
   // Call it before the database is destroyed.
   void clear();
 
  private:
+  struct Result {
+    std::string collection;
+    std::string key;
+    Request request;
+    std::string document;  // BSON; empty if it is missing
+  };
+
+  // Reads one response for the first collection, and returns the size of its documents.
+  std::size_t fetch(Database& database, const TableEvents& events, std::vector<Result>& results);
+
   std::map<std::string, std::unordered_map<std::string, Request>> pending_;  // by collection and key
   std::optional<Cursor> cursor_;                                             // of the first collection
 };

@@ -47,8 +47,8 @@ void TableEvents::renew_position() {
   outbox_.barrier();
 }
 
-void TableEvents::start(std::string token, Landmark landmark) {
-  state_.landmark = std::move(landmark);
+void TableEvents::start(std::string token, Landmarks landmarks) {
+  state_.landmarks = std::move(landmarks);
   state_.token = std::move(token);
   for (const CaptureState before = state_; const auto& [name, table] : before.tables()) {
     if (table.columns != rows_.definitions(name)) invalidate(name);
@@ -58,10 +58,12 @@ void TableEvents::start(std::string token, Landmark landmark) {
   if (!state_.reading.empty()) mark(state_.reading, cdc::Marker::Kind::kSchema);
 }
 
-void TableEvents::set_landmark(Landmark landmark) {
-  if (landmark == state_.landmark) return;
-  state_.landmark = std::move(landmark);
+// A crash can leave a batch's events in the log without its state.
+void TableEvents::set_landmarks(Landmarks landmarks) {
+  if (landmarks == state_.landmarks) return;
+  state_.landmarks = std::move(landmarks);
   checkpoint();
+  outbox_.barrier();
 }
 
 void TableEvents::advance(std::string token, std::int64_t through, std::uint64_t repairs) {

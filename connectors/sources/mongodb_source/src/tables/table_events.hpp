@@ -33,9 +33,9 @@ class TableEvents {
   void settle(BatchResult result);
 
   // Call it before any event, and again to abandon the change stream. `token` is the stream's start.
-  void start(std::string token, Landmark landmark);
-  // Stores the landmark before the events that follow.
-  void set_landmark(Landmark landmark);
+  void start(std::string token, Landmarks landmarks);
+  // Stores the landmarks before the events that follow.
+  void set_landmarks(Landmarks landmarks);
   // The change stream has been read up to `token`. Only checkpoint() stores that.
   void advance(std::string token, std::int64_t through, std::uint64_t repairs);
   void checkpoint();
