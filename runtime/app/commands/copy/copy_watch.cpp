@@ -33,7 +33,7 @@ constexpr std::size_t kCopyMessagesMax = 10;
 
 // Warnings that do not mean that data is missing or wrong. Every other warning fails a copy.
 constexpr auto kHarmlessCopyWarnings =
-    std::to_array<std::string_view>({"file.polling", "mysql.collation", "mysql.durability", "mysql.replica"});
+    std::to_array<std::string_view>({"file.polling", "mongodb.collation", "mysql.collation", "mysql.durability", "mysql.replica"});
 
 // The destination keeps the original of such a value, so the copy succeeds and names the column.
 bool is_misfit_condition(const plugin::Condition& condition) {
