@@ -28,6 +28,7 @@ struct DetachedRun {
   std::shared_ptr<plugin::LoadedPlugin> plugin;
   const config::ConnectorConfig config;
   PendingAction action;
+  bool is_one_off = false;
   std::stop_source cancel;
   std::promise<void> ended;
   std::atomic<bool> ended_or_stuck{false};  // set by both sides; the first one decides
@@ -35,7 +36,9 @@ struct DetachedRun {
 
 template <typename Instance>
 plugin::CallResult<std::string> act_on_new_instance(DetachedRun& run) {
-  auto created = Instance::create(std::move(run.plugin), run.config.connector, detached_instance_options(run.config));
+  plugin::InstanceOptions options = detached_instance_options(run.config);
+  if (run.is_one_off) options.job.set_finished = [](bool /*finished*/) {};
+  auto created = Instance::create(std::move(run.plugin), run.config.connector, std::move(options));
   if (!created) return std::unexpected(std::move(created).error());
   Instance& instance = **created;
   const std::stop_callback cancel(run.cancel.get_token(), [&instance] { instance.cancel(); });
@@ -56,10 +59,16 @@ void run_on_thread(DetachedRun& run) {
 
 ActionResult run_detached(const std::shared_ptr<plugin::LoadedPlugin>& plugin, const config::ConnectorConfig& config,
                           const plugin::ActionCall& call, const ActionWait& wait) {
+  return run_detached_in_job(plugin, config, call, wait, /*is_one_off=*/false);
+}
+
+ActionResult run_detached_in_job(const std::shared_ptr<plugin::LoadedPlugin>& plugin, const config::ConnectorConfig& config,
+                                 const plugin::ActionCall& call, const ActionWait& wait, bool is_one_off) {
   if (stuck_actions >= kStuckActionsMax) {
     return fail(Errc::kBusy, fmt::format("{} cancelled actions have not returned; restart the daemon if they never do", kStuckActionsMax));
   }
   const auto run = std::make_shared<DetachedRun>(plugin, config, call);
+  run->is_one_off = is_one_off;
   const std::future<void> ended = run->ended.get_future();
   std::thread thread([run] { run_on_thread(*run); });
   ActionResult result = run->action.await(wait);

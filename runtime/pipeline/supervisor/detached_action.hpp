@@ -11,5 +11,8 @@ namespace sluice::pipeline {
 // that ignores the cancellation keeps its thread; after too many of those, the error is pipeline.busy.
 [[nodiscard]] ActionResult run_detached(const std::shared_ptr<plugin::LoadedPlugin>& plugin, const config::ConnectorConfig& config,
                                         const plugin::ActionCall& call, const ActionWait& wait);
+// The same for a step of a job. In a one-off job, a plugin fails for good where it would otherwise wait, as after a refused login.
+[[nodiscard]] ActionResult run_detached_in_job(const std::shared_ptr<plugin::LoadedPlugin>& plugin, const config::ConnectorConfig& config,
+                                               const plugin::ActionCall& call, const ActionWait& wait, bool is_one_off);
 
 }  // namespace sluice::pipeline

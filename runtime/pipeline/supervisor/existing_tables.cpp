@@ -18,9 +18,9 @@ constexpr std::chrono::minutes kMatchTimeout{10};
 using MatchResponse = plugin::CallResult<boost::json::value>;
 
 MatchResponse ask_about_tables(const std::shared_ptr<plugin::LoadedPlugin>& plugin, const config::ConnectorConfig& connector,
-                               const char* action, const boost::json::object& arguments, const std::stop_token& stop) {
-  const ActionResult result =
-      run_detached(plugin, connector, {action, boost::json::serialize(arguments)}, {.timeout = kMatchTimeout, .stop = stop});
+                               const char* action, const boost::json::object& arguments, const TableMatch& match) {
+  const ActionResult result = run_detached_in_job(plugin, connector, {action, boost::json::serialize(arguments)},
+                                                  {.timeout = kMatchTimeout, .stop = match.stop}, match.is_one_off);
   if (!result) return std::unexpected(to_outcome(result.error()));
   if (!*result) return std::unexpected(result->error());
   return changes::parse_or_null(**result);
@@ -28,7 +28,7 @@ MatchResponse ask_about_tables(const std::shared_ptr<plugin::LoadedPlugin>& plug
 
 // The result is null if the sink is no mirror of these tables, or cannot describe them.
 MatchResponse columns_at_sink(const config::ConnectorConfig& sink, const std::string& stream, std::span<const boost::json::value> tables,
-                              const LoadConnector& load, const std::stop_token& stop) {
+                              const TableMatch& match) {
   const KnownSink reader = to_known_sink(sink);
   boost::json::array read;
   for (const boost::json::value& table : tables) {
@@ -36,7 +36,7 @@ MatchResponse columns_at_sink(const config::ConnectorConfig& sink, const std::st
       read.emplace_back(table).as_object()["stream"] = stream;
   }
   if (read.empty()) return nullptr;
-  const auto plugin = load(sink);
+  const auto plugin = match.load(sink);
   if (!plugin) return std::unexpected(to_outcome(plugin.error()));
   const auto index = (*plugin)->find(/*is_sink=*/true, sink.connector);
   if (!index) return std::unexpected(index.error());
@@ -44,7 +44,7 @@ MatchResponse columns_at_sink(const config::ConnectorConfig& sink, const std::st
   const char* const action = descriptor.action("load_target") != nullptr ? "load_target" : "compare_describe";
   if (descriptor.action(action) == nullptr || !changes::is_in_mirror_mode(sink.plugin_config_json, descriptor.config_schema_json))
     return nullptr;
-  MatchResponse response = ask_about_tables(*plugin, sink, action, {{"step", "columns"}, {"tables", std::move(read)}}, stop);
+  MatchResponse response = ask_about_tables(*plugin, sink, action, {{"step", "columns"}, {"tables", std::move(read)}}, match);
   // A sink with an earlier SDK rejects the step.
   if (!response && response.error().scope == plugin::Scope::kRecord) return nullptr;
   return response;
@@ -53,16 +53,16 @@ MatchResponse columns_at_sink(const config::ConnectorConfig& sink, const std::st
 }  // namespace
 
 plugin::CallResult<std::string> match_existing_tables(const config::ConnectorConfig& source, std::span<const config::ConnectorConfig> sinks,
-                                                      const LoadConnector& load, const std::stop_token& stop) {
-  const auto plugin = load(source);
+                                                      const TableMatch& match) {
+  const auto plugin = match.load(source);
   if (!plugin) return std::unexpected(to_outcome(plugin.error()));
-  const MatchResponse wanted = ask_about_tables(*plugin, source, kMatchTablesAction, {}, stop);
+  const MatchResponse wanted = ask_about_tables(*plugin, source, kMatchTablesAction, {}, match);
   if (!wanted) return std::unexpected(wanted.error());
   boost::json::array existing;
   for (const config::ConnectorConfig& sink : sinks) {
-    const MatchResponse found = columns_at_sink(sink, source.streams.front().name.stream, changes::items_of(*wanted, "tables"), load, stop);
+    const MatchResponse found = columns_at_sink(sink, source.streams.front().name.stream, changes::items_of(*wanted, "tables"), match);
     if (!found) {
-      return std::unexpected(refused(plugin::OutcomeClass::kTransient, found.error().code,
+      return std::unexpected(refused(match.is_one_off ? found.error().outcome_class : plugin::OutcomeClass::kTransient, found.error().code,
                                      fmt::format("cannot look for existing tables of {}: {}", sink.key, found.error().text),
                                      found.error().hint));
     }
@@ -71,7 +71,7 @@ plugin::CallResult<std::string> match_existing_tables(const config::ConnectorCon
     }
   }
   if (existing.empty()) return source.plugin_config_json;
-  const MatchResponse matched = ask_about_tables(*plugin, source, kMatchTablesAction, {{"existing", std::move(existing)}}, stop);
+  const MatchResponse matched = ask_about_tables(*plugin, source, kMatchTablesAction, {{"existing", std::move(existing)}}, match);
   if (!matched) return std::unexpected(matched.error());
   boost::json::value settings = changes::parse_or_null(source.plugin_config_json);
   const boost::json::object* const changed = changes::field_of(*matched, "settings").if_object();

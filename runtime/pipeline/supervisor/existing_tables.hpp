@@ -15,12 +15,16 @@ namespace sluice::pipeline {
 
 inline constexpr const char* kMatchTablesAction = "match_tables";
 
-using LoadConnector = std::function<Result<std::shared_ptr<plugin::LoadedPlugin>>(const config::ConnectorConfig&)>;
+struct TableMatch {
+  std::function<Result<std::shared_ptr<plugin::LoadedPlugin>>(const config::ConnectorConfig&)> load;
+  std::stop_token stop;
+  bool is_one_off = false;
+};
 
 // Returns the plugin settings with which to open a source that has kMatchTablesAction. `sinks` may include those of other sources.
-// The failure of a sink is transient, because the sink reports its own errors. Blocks.
+// Except in a one-off job, the failure of a sink is transient, because a reload of the sink can cure it. Blocks.
 [[nodiscard]] plugin::CallResult<std::string> match_existing_tables(const config::ConnectorConfig& source,
                                                                     std::span<const config::ConnectorConfig> sinks,
-                                                                    const LoadConnector& load, const std::stop_token& stop);
+                                                                    const TableMatch& match);
 
 }  // namespace sluice::pipeline

@@ -110,7 +110,7 @@ plugin::CallResult<std::string> Supervisor::Impl::match_tables(const config::Con
     SLUICE_CHECK(check_not_quarantined(config, kMatchTablesAction));
     return load_for(config, plugin_of(config.key))(config.plugin);
   };
-  return match_existing_tables(source, sinks, load, stop);
+  return match_existing_tables(source, sinks, {.load = load, .stop = stop, .is_one_off = options.is_one_off});
 }
 
 ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescriptor& action, std::string arguments,

@@ -162,6 +162,12 @@ class Sql(Spellings):
     def test_a_table_keeps_its_spelling_without_the_data_directory(self):
         self.check_lost_data_directory("postgres", "mysql", "sqlite")
 
+    def test_a_first_one_off_run_fails_if_the_destination_refuses_the_login(self):
+        self.fill("t", 1)
+        sink = job_section("sink", "postgres_sink", url=Target("postgres", self.daemon).client.url + "_missing")
+        self.daemon.deploy("postgres", "edition = 4\n" + job_section("source", "mongodb_source", **self.source) + sink)
+        self.assertIn('_missing" does not exist', self.drain(code=1))
+
     def test_a_source_without_a_state_waits_for_the_destination(self):
         self.db.t.insert_one({"_id": "7"})
         (target,) = self.mirror("postgres")
