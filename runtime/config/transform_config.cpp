@@ -90,8 +90,10 @@ void add_step_defaults(Tree& chain) {
   if (steps == nullptr) return;
   for (Tree& step : *steps) {
     const std::string type = string_at(step, "type");
-    if (type != "add_fields" && type != "update_fields" && type != "cast") continue;
+    const bool is_program = type == "jq" || type == "python";
+    if (!is_program && type != "add_fields" && type != "update_fields" && type != "cast") continue;
     boost::json::object defaults;
+    if (is_program) defaults["keep_missing"] = false;
     if (type == "cast" && string_at(step, "on_error") == "pass") defaults["partial"] = true;
     if (string_at(step, "mode") == "if_missing") defaults["replace_null"] = true;
     if (step.find("computed") != nullptr) defaults["now_precision"] = "ms";  // every destination's times hold milliseconds

@@ -15,11 +15,11 @@
 
 #include "codec/value/json.hpp"
 #include "runtime/changes/records.hpp"
+#include "runtime/transform/columns/derived_columns.hpp"
 #include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/plan.hpp"
 #include "runtime/transform/row_schema.hpp"
 #include "runtime/transform/unchanged.hpp"
-#include "sdk/src/unavailable_value.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -139,6 +139,7 @@ class PlannedChain final : public Chain {
     unchanged_.assign(chunk_.size(), {});
     described_.assign(chunk_.size(), {});
     originals_.assign(chunk_.size(), {});
+    derived_.assign(chunk_.size(), {});
     events_.clear();
     emptied_.clear();
     for (const RecordView& record : chunk_) {
@@ -155,21 +156,9 @@ class PlannedChain final : public Chain {
       if (event.modified && plan_.events) plan_.events->finish(event, arena_);
       originals_[index_of(event)].restore(event.value);
       if (event.modified) unchanged_[index_of(event)].update(event.value, arena_);
-      mark_unchanged_scope(event);
+      derived_[index_of(event)].describe(event, arena_);
     }
     return true;
-  }
-
-  // A step that has passed the record on may have failed for an unchanged value. Any step may rename the parts of an earlier chain.
-  void mark_unchanged_scope(Event& event) {
-    if (!unchanged_[index_of(event)].is_present() || plan_.stages.empty() || event.unwrapped) return;
-    const HeadersView& headers = event.source->headers;
-    if (!headers.find(cdc::kTableHeader)) return;
-    const bool is_unknown = !result_of(event).tolerated.empty() || headers.find(detail::kUnchangedScopeHeader);
-    const UnchangedScope scope = is_unknown ? UnchangedScope::kAny : plan_.unchanged_scope;
-    if (scope == UnchangedScope::kListed) return;
-    set_header(event, detail::kUnchangedScopeHeader, scope == UnchangedScope::kAny ? detail::kAnyFieldUnchanged : detail::kPartsUnchanged,
-               arena_);
   }
 
   void decode(const RecordView& record) {
@@ -221,6 +210,7 @@ class PlannedChain final : public Chain {
       described_[index_of(event)] = plan_.schemas.read(event, plan_.decoder->default_column_types(), arena_);
     if (splits && is_array_of_objects(event.value)) return split_array(event);
     if (!plan_.stages.empty()) fold_originals(event);
+    derived_[index_of(event)].read(event, plan_.stages, arena_);
     events_.push_back(event);
   }
 
@@ -255,7 +245,12 @@ class PlannedChain final : public Chain {
       Event& event = events_[i];
       Transformed& result = result_of(event);
       if (result.failure) continue;
+      DerivedColumns& derived = derived_[index_of(event)];
+      derived.begin_step(stage, event, selections_[i].value_or(true), arena_);
+      const std::size_t first = next_.size();
       const auto applied = stage.run(event, selections_[i], arena_, next_, result.tolerated);
+      const bool is_tolerated = !result.tolerated.empty() && result.tolerated.back().step == stage.name;
+      derived.end_step(stage, std::span(next_).subspan(first), is_tolerated, arena_);
       const auto within_limits = check_limits();
       if (!within_limits && chunk_.size() > 1) return false;
       if (applied && within_limits) continue;
@@ -386,6 +381,7 @@ class PlannedChain final : public Chain {
   std::vector<UnchangedList> unchanged_;         // one per record
   std::vector<SchemaCarrier::Input> described_;  // one per record
   std::vector<Originals> originals_;             // one per record
+  std::vector<DerivedColumns> derived_;          // one per record
   std::vector<const RecordView*> emptied_;
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;

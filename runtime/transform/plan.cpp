@@ -144,7 +144,6 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   plan.marks_database_text = converts && make_builtin_codec(output.type) != nullptr;
   plan.schemas.set_formats(plan.builtin_input, make_builtin_codec(output.type) != nullptr);
   plan.keeps_whole_rows = transform::keeps_whole_rows(config_json);
-  plan.unchanged_scope = unchanged_scope_of(plan.steps);
   plan.is_identity = plan.stages.empty() && input.type == "auto" && output.type == "auto";
   return plan;
 }

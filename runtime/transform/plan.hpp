@@ -20,7 +20,6 @@ struct Plan {
   std::unique_ptr<Codec> encoder{};
   KeyFormats keys{};
   SchemaCarrier schemas{};
-  UnchangedScope unchanged_scope = UnchangedScope::kListed;
   bool builtin_input = false;
   bool keeps_unmodified = false;  // a payload that no step changed is not encoded again
   bool is_identity = false;       // of payloads; keys may still be converted

@@ -2,19 +2,16 @@
 #include "runtime/transform/stage.hpp"
 
 #include <fmt/format.h>
-#include <re2/re2.h>
 
 #include <algorithm>
 
 #include <sluice/change/headers.hpp>
 
-#include "codec/value/json.hpp"
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/events/step_events.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 #include "runtime/transform/hiding/changed_key.hpp"
 #include "runtime/transform/hiding/field_copies.hpp"
-#include "sdk/src/unavailable_value.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -49,36 +46,6 @@ std::vector<std::string> row_columns_of(std::span<const std::shared_ptr<FieldWat
     if (!is_in_row || name.find_first_of(".[\"\\") != std::string::npos) return {};
   }
   return columns;
-}
-
-// A table's name is the same in all its events.
-bool depends_on_row_or_table(const std::shared_ptr<FieldWatch>& watch) {
-  const std::string& path = watch->path();
-  return path.starts_with("after.") || path == "source.table" || path == "source.schema" || path == "source.db" || path == "$topic";
-}
-
-std::string written_columns_of(std::string_view type, std::span<const std::shared_ptr<FieldWatch>> watches) {
-  if (type == "jq" || type == "python" || type == "flatten") return std::string(detail::kEveryColumnSkipped);
-  std::string columns;
-  for (const auto& watch : watches) {
-    std::string_view name = watch->path();
-    if (name == "after") return std::string(detail::kEveryColumnSkipped);
-    if (!name.starts_with("after.")) continue;
-    name.remove_prefix(name.find('.') + 1);
-    name = name.starts_with('"') ? name.substr(1, name.find('"', 1) - 1) : name.substr(0, name.find_first_of(".["));
-    if (!columns.empty()) columns += ',';
-    std::ignore = write_json(Value::string(name), columns);
-  }
-  return columns;
-}
-
-void note_skipped_columns(Event& event, std::string_view columns, Arena& arena) {
-  if (columns.empty() || event.tombstone || !event.source->headers.find(cdc::kTableHeader)) return;
-  Value* const headers = event.metadata(arena).find("headers");
-  if (headers == nullptr || !headers->is(Kind::kObject)) return;
-  const Value* const earlier = headers->find(detail::kSkippedColumnsHeader);
-  if (earlier != nullptr) columns = arena.copy(fmt::format("{},{}", earlier->text(), columns));
-  headers->set(arena, detail::kSkippedColumnsHeader, Value::string(columns));
 }
 
 // A step cannot be applied to the rows that a bulk change describes. The marker alone makes a mirror request a snapshot.
@@ -125,10 +92,7 @@ Stage Stage::read(Options& options, std::span<const Value> steps, std::size_t in
   const auto is_in_payload = [](const auto& watch) { return !watch->path().starts_with('$'); };
   stage.loses_markers = type == "unwrap_envelope" || (type == "route" && std::ranges::any_of(watches, is_in_payload));
   if (stage.hides && watches.size() > condition_paths) stage.row_columns = row_columns_of(watches);
-  if (!stage.hides && !std::ranges::all_of(std::span(watches).first(condition_paths), depends_on_row_or_table))
-    stage.skipped_columns = written_columns_of(type, std::span(watches).subspan(condition_paths));
-  const std::string_view program = type == "jq" ? options.text("program") : "";
-  stage.may_test_operation = type == "python" || re2::RE2::PartialMatch(std::string(program), R"(\bop\b)");
+  if (options.finish()) stage.inputs = ColumnInputs::of(options, steps[index], index, condition_paths, chain);
   if (options.flag("warn_missing")) stage.watches = watches;
   return stage;
 }
@@ -158,7 +122,6 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
     return {};
   }
   if (selected && !*selected && !copies) {
-    note_skipped_columns(event, skipped_columns, arena);
     out.push_back(event);
     return {};
   }
@@ -173,8 +136,6 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
     return copies ? copies->apply(*step, when ? &*when : nullptr, *selected, event, arena, out) : step->apply(event, arena, out);
   };
   auto applied = selected ? apply() : fail(selected.error());
-  for (std::size_t i = size; applied && may_test_operation && i < out.size(); ++i)
-    note_skipped_columns(out[i], detail::kEveryColumnSkipped, arena);
   if (applied || on_error == FailureRule::kFail || applied.error().kind() == ErrorKind::kRetry || arena.over_limit()) return applied;
   out.resize(size);
   if (tolerated.empty() || tolerated.back().step != name) tolerated.push_back({name, applied.error(), on_error == FailureRule::kDrop});

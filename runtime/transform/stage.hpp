@@ -2,6 +2,7 @@
 // A step with the keys that all transforms have: its name, its condition and its failure rule.
 #pragma once
 
+#include "runtime/transform/columns/column_inputs.hpp"
 #include "runtime/transform/condition.hpp"
 #include "runtime/transform/steps/step.hpp"
 
@@ -30,8 +31,7 @@ struct Stage {
   std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown
   StepEvents* condition_events = nullptr;              // set if `when` tests the record's event
   std::shared_ptr<const FieldCopies> copies{};         // set if the step names fields to hide
-  bool may_test_operation = false;                     // a program, which may set a column for an insert alone
-  std::string skipped_columns{};                       // for detail::kSkippedColumnsHeader, if `when` tests more than the row
+  ColumnInputs inputs{};
 
   // Reads steps[index], and reports errors through the options.
   [[nodiscard]] static Stage read(Options& options, std::span<const Value> steps, std::size_t index, const ChainOptions& chain,

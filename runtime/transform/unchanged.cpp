@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "codec/value/json.hpp"
 #include "sdk/src/unavailable_value.hpp"
 
 namespace sluice::transform {
@@ -16,20 +15,6 @@ bool is_unchanged(const Value& value) {
 
 Value unchanged_placeholder() {
   return Value::string(detail::kUnavailableText);
-}
-
-UnchangedScope unchanged_scope_of(const Value& steps) {
-  UnchangedScope scope = UnchangedScope::kListed;
-  for (const Value& step : steps.items()) {
-    const std::string_view type = step.find("type")->text();
-    std::string text;
-    // A step that can test for unchanged columns may skip any work, and one after `flatten` may give a part another name.
-    const bool can_test = type == "python" || !write_json(step, text) || text.contains("unchanged") || text.contains("unavailable_value");
-    const bool keeps_names = type == "filter" || type == "delete_fields" || type == "cast" || type == "mask" || type == "hash";
-    if (can_test || (scope == UnchangedScope::kParts && !keeps_names)) return UnchangedScope::kAny;
-    if (type == "flatten") scope = UnchangedScope::kParts;
-  }
-  return scope;
 }
 
 void UnchangedList::read(const Value& event, Arena& arena) {

@@ -19,15 +19,6 @@ inline constexpr std::string_view kUnchangedHint =
 // The placeholder of a text column.
 [[nodiscard]] Value unchanged_placeholder();
 
-// The fields that steps may omit from a row only because their input is unchanged. A mirror must not set those to null.
-enum class UnchangedScope : std::uint8_t {
-  kListed,  // none: each has a placeholder
-  kParts,   // those that `flatten` would have made from a column with a placeholder
-  kAny,
-};
-// `steps` is the valid list of a chain.
-[[nodiscard]] UnchangedScope unchanged_scope_of(const Value& steps);
-
 // The list `unchanged` of a postgres_cdc_source event. Sinks trust it, so it must follow the columns that steps rename or replace.
 class UnchangedList {
  public:
@@ -35,8 +26,6 @@ class UnchangedList {
   void read(const Value& event, Arena& arena);
   // Rewrites the list in a payload that steps made from that one, if it is still a change event.
   void update(Value& event, Arena& arena) const;
-  // Whether the decoded payload had an unchanged column.
-  [[nodiscard]] bool is_present() const { return present_; }
 
  private:
   bool present_ = false;

@@ -10,15 +10,10 @@ namespace sluice::detail {
 
 inline constexpr std::string_view kUnavailableText = "__debezium_unavailable_value";
 
-// A chain of transforms adds this header if a row may lack fields only because their input is unchanged, so that its list `unchanged`
-// cannot name them.
-inline constexpr std::string_view kUnchangedScopeHeader = "sluice.unchanged";
-inline constexpr std::string_view kPartsUnchanged = "parts";  // their names start with that of a listed column
-inline constexpr std::string_view kAnyFieldUnchanged = "any";
-// The columns of the steps that a condition on something other than the row has skipped, as JSON strings with commas between them. "*"
-// stands for all. Their input has not disappeared, so a mirror keeps their values.
-inline constexpr std::string_view kSkippedColumnsHeader = "sluice.skipped_columns";
-inline constexpr std::string_view kEveryColumnSkipped = R"("*")";
+// Describes the columns that transforms have added to a change event's row, and their inputs. docs/internals/change-protocol.md has the
+// format. An input is a column's name after the prefix, or the id of a step.
+inline constexpr std::string_view kDerivedHeader = "sluice.derived";
+inline constexpr std::string_view kColumnInputPrefix = "after.";
 
 // The forms of Debezium's text columns, of bytea as base64 and as hex, and of hstore as JSON text.
 [[nodiscard]] inline bool is_unavailable_text(std::string_view text) {

@@ -104,6 +104,12 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   if (!is_event) names_.rename(change, database_.names);
   if (reserved_.rename(change, is_reserved)) row_ = &describer_.rename_last(is_reserved, unreserved_name);
   if (is_event) {
+    // A null has no type, so a derived column awaits its first value, unless the event's schema describes it.
+    std::erase_if(change.values, [&](const Field& field) {
+      if (change.derived.empty() || !field.is_derived || !field.value.is_null() || row_->find_native(field.name) != nullptr) return false;
+      const PlannedTable* const table = tables_.find(change);
+      return table == nullptr || table->column(field.name) == nullptr;
+    });
     const bool has_types = planner_.rules().copies_source_table || row_->native_types == rows::NativeTypes::kFields;
     if (has_types && change.operation != ChangeOperation::kTruncate) adapt_table(change);
     return true;

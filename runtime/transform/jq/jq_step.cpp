@@ -70,7 +70,8 @@ StepPtr make_jq(Options& options, const ChainOptions& chain) {
 
 StepTypes jq_steps() {
   return {{"jq",
-           {required_key("program"), ranged_key("timeout", KeyKind::kDuration, R"("2s")", 10, 60'000),
+           {required_key("program"), optional_key("keep_missing", KeyKind::kBool),
+            ranged_key("timeout", KeyKind::kDuration, R"("2s")", 10, 60'000),
             ranged_key("memory_limit", KeyKind::kSize, R"("512MiB")", 32LL << 20, 16LL << 30)},
            make_jq}};
 }

@@ -172,12 +172,13 @@ StepPtr make_python(Options& options, const ChainOptions& chain) {
 }  // namespace
 
 StepTypes python_steps() {
-  return {{"python",
-           {required_key("script"), optional_key("function", KeyKind::kString, R"("transform")"), optional_key("interpreter"),
-            optional_key("settings", KeyKind::kMap), choice_key("tombstones", {"pass", "call"}),
-            choice_key("unchanged", {"guard", "trust"}), ranged_key("timeout", KeyKind::kDuration, R"("10s")", 10, 600'000),
-            ranged_key("memory_limit", KeyKind::kSize, R"("2GiB")", 64LL << 20, 1LL << 40)},
-           make_python}};
+  return {
+      {"python",
+       {required_key("script"), optional_key("function", KeyKind::kString, R"("transform")"), optional_key("interpreter"),
+        optional_key("settings", KeyKind::kMap), choice_key("tombstones", {"pass", "call"}), choice_key("unchanged", {"guard", "trust"}),
+        optional_key("keep_missing", KeyKind::kBool), ranged_key("timeout", KeyKind::kDuration, R"("10s")", 10, 600'000),
+        ranged_key("memory_limit", KeyKind::kSize, R"("2GiB")", 64LL << 20, 1LL << 40)},
+       make_python}};
 }
 
 }  // namespace sluice::transform

@@ -7,6 +7,12 @@
 
 namespace sluice::transform {
 
+// Kafka Connect's JsonConverter puts the value into `payload`.
+[[nodiscard]] inline const Value& without_connect_wrapper(const Value& value) {
+  const Value* const wrapped = value.find("schema") != nullptr ? value.find("payload") : nullptr;
+  return wrapped != nullptr ? *wrapped : value;
+}
+
 // $timestamp, without loading the metadata.
 [[nodiscard]] inline std::int64_t record_time_us(const Event& event) {
   const Value* const current = event.loaded_metadata.find("timestamp");
@@ -18,8 +24,7 @@ namespace sluice::transform {
 // A Debezium-style envelope, its unwrapped row, or anything made from an event of postgres_cdc_source.
 [[nodiscard]] inline bool is_change_event(const Event& event) {
   if (event.outbox_message) return false;
-  const Value* const wrapped = event.value.find("schema") != nullptr ? event.value.find("payload") : nullptr;
-  const Value& envelope = wrapped != nullptr ? *wrapped : event.value;
+  const Value& envelope = without_connect_wrapper(event.value);
   if (envelope.find("op") != nullptr && (envelope.find("after") != nullptr || envelope.find("before") != nullptr)) return true;
   return event.unwrapped || changes::describes_table(*event.source);
 }

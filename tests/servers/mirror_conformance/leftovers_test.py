@@ -9,11 +9,12 @@ import json
 import secrets
 import sys
 import tempfile
+import tomllib
 import unittest
 from decimal import Decimal
 from pathlib import Path
 
-from sluice.mirror_conformance.job import Job, Product
+from sluice.mirror_conformance.job import Job, Product, _edit
 from sluice.mirror_conformance.processes import wait
 from sluice.mirror_conformance.sources import SOURCES
 from tests.support.command_line import BUILD, PROGRAM
@@ -30,6 +31,16 @@ TRANSFORMS = """transforms = [
 ]
 """
 DERIVED = ("coupon", "total", "tag", "size", "name", "ten")
+LARGE = '{ field = "after.n", at_least = 10 }'
+ON_INSERT = '{ type = "add_fields", copy = { "after.first_n" = "after.n" }, when = { field = "op", equals = "c" } }'
+TEN = """{ type = "jq", program = 'if .after.n == 10 then .after.ten = "yes" else . end' }"""
+PYTHON = '{ type = "python", script = "steps.py" }'
+SCRIPT = """
+def transform(record):
+    if record.value["op"] in "cru" and record.value["after"]["n"] >= 10:
+        record.value["after"]["size"] = "large"
+    return record
+"""
 
 
 def rebuild(table, working, column):
@@ -299,17 +310,108 @@ class Leftovers(unittest.TestCase):
                  "INSERT INTO rebuilt SELECT id, n, CASE WHEN id = 5 THEN NULL ELSE doc END, meta FROM orders;")
         check(replace("orders", "rebuilt"), {5: {name: value for name, value in full.items() if name not in ("coupon", "total")}})
 
-    def test_a_program_can_set_a_column_for_an_insert_alone(self):
-        step = """{ type = "jq", program = 'if .op == "u" then . else .after.first_n = .after.n end' }"""
-        self.job.files["sink"].write_text(self.job.files["sink"].read_text() + f"transforms = [{step}]\n")
-        self.sql("CREATE TABLE orders (id int PRIMARY KEY, n int); INSERT INTO orders VALUES (1, 1);")
+    def derive(self, steps, edition=4, in_source="", debezium=False):
+        """Starts the job with these steps in the sink. Row 1 has `n` = 0 and empty documents."""
+        (self.job.files["sink"].parent / "steps.py").write_text(SCRIPT)
+        source = {"edition": edition, **tomllib.loads(f"transforms = [{in_source}]")}
+        sink = {"edition": edition, **tomllib.loads(f"transforms = [{steps}]")}
+        if debezium:
+            source["plugin_config"] = {"envelope": "debezium", "topic_prefix": "shop", **dict.fromkeys(("whole_transactions", "large_events", "mirror_protocol"))}
+            sink |= {"input_format": "connect_json", "streams": [{"stream": "main", "topic_pattern": "shop.*"}]}
+        _edit(self.job.files["source"], source)
+        _edit(self.job.files["sink"], sink)
+        kind = {"postgres": "jsonb", "mysql": "json"}[DIALECT]
+        self.sql(f"CREATE TABLE orders (id int PRIMARY KEY, n int, doc {kind}, meta {kind}); INSERT INTO orders VALUES (1, 0, '{{}}', '{{}}');")
         self.job.start()
-        self.eventually(lambda: "" if self.job.status().sink_states == {"orders": "streaming"} else "no snapshot")
-        self.sql("UPDATE orders SET n = 2;")
-        self.eventually(lambda: "" if [int(row["n"]) for row in self.destination.rows(self.copies()["orders"])] == [2] else "no update")
-        # The other destinations replace the whole row.
+        self.after("", 1, n=0)
+
+    def after(self, script, key, kept=None, **expected):
+        """A healthy job gives the row these values. A destination that replaces whole rows need not have those in `kept`."""
+        self.sql(script)
         if ADAPTER in ("mysql", "postgres", "sqlite"):
-            self.assertEqual([Decimal(str(row["first_n"])) for row in self.destination.rows("orders")], [1])
+            expected |= kept or {}
+
+        def problem():
+            row = next(row for row in self.destination.rows(self.copies()["orders"]) if int(row["id"]) == key)
+            found = {name: Decimal(str(row[name])) if isinstance(value, int) and row.get(name) is not None else row.get(name)
+                     for name, value in expected.items()}
+            complaints = self.job.status().complaints
+            return "" if found == expected and not complaints else f"{found} in place of {expected}: {complaints}"
+
+        self.eventually(problem)
+
+    def insert_large(self, **expected):
+        """PostgreSQL leaves `doc` of row 2 out of an update that does not change it."""
+        large = json.dumps({"coupon": "spring", "text": secrets.token_hex(2500)})
+        self.after(f"""INSERT INTO orders VALUES (2, 10, '{large}', '{{"tag": "x"}}');""", 2, **expected)
+
+    def restart(self):
+        self.job.kill()
+        self.job.start()
+
+    def test_a_column_becomes_null_in_the_envelope_of_debezium(self):
+        self.derive(f"""{ON_INSERT}, {TEN}, {{ type = "add_fields", copy = {{ "after.same" = "after.doc" }} }},
+                        {{ type = "add_fields", fields = {{ "after.size" = "large" }}, when = {{ field = "after.n", at_least = 10 }} }}""", debezium=True)
+        self.insert_large(ten="yes", size="large", first_n=10)
+        self.after("INSERT INTO orders VALUES (3, 10, '{}', '{}');", 3, ten="yes")
+        self.restart()
+        self.after("UPDATE orders SET n = 1;", 2, n=1, ten=None, size=None, kept={"first_n": 10})
+        self.after("", 3, n=1, ten=None, size=None, kept={"first_n": 10})
+        self.assertIn("spring", str([row["same"] for row in self.destination.rows(self.copies()["orders"])]))
+
+    def test_a_column_becomes_null_after_programs_that_read_the_operation(self):
+        self.derive(f"""{PYTHON}, {{ type = "jq", program = 'if .op != "d" and .after.n == 10 then .after.ten = "yes" else . end' }},
+                        {{ type = "jq", program = '.after.first_n = .after.n', when = {{ field = "op", equals = "c" }} }}""")
+        self.insert_large(size="large", ten="yes", first_n=10)
+        self.restart()
+        self.after("UPDATE orders SET n = 1;", 2, n=1, size=None, ten=None, kept={"first_n": 10})
+
+    def test_an_older_program_can_set_a_column_for_an_insert_alone(self):
+        self.derive(f"""{{ type = "jq", program = 'if .op == "u" then . else .after.first_n = .after.n end' }}, {TEN},
+                        {{ type = "jq", program = 'if .before == null and .op != "u" then .after.born = "yes" else . end' }},
+                        {{ type = "python", script = "steps.py", keep_missing = false }}""", edition=3)
+        self.insert_large(first_n=10, ten="yes", born="yes", size="large")
+        self.after("UPDATE orders SET n = 2;", 2, n=2, ten=None, size=None, kept={"first_n": 10, "born": "yes"})
+
+    def test_a_condition_can_test_both_the_operation_and_the_row(self):
+        self.derive(f"""
+            {{ type = "add_fields", fields = {{ "after.size" = "large", "after.big" = "yes" }}, when.all = [{{ field = "op", not_equals = "d" }}, {LARGE}] }},
+            {{ type = "add_fields", copy = {{ "after.a" = "after.n" }}, when.all = [{{ field = "op", equals = "c" }}, {LARGE}] }},
+            {{ type = "rename_fields", fields = {{ "after.a" = "after.first_n", "after.size" = "after.class" }} }},
+            {{ type = "add_fields", copy = {{ "after.start" = "after.n" }} }},
+            {{ type = "delete_fields", fields = ["after.start"], when = {{ field = "op", equals = "u" }}, warn_missing = false }}""")
+        self.insert_large(first_n=10, start=10, big="yes", **{"class": "large"})
+        self.after("UPDATE orders SET n = 1;", 2, n=1, big=None, kept={"first_n": 10, "start": 10}, **{"class": None})
+
+    def test_an_unchanged_value_keeps_only_its_own_columns(self):
+        self.derive(f"""
+            {{ type = "rename_fields", fields = {{ "after.doc_coupon" = "after.coupon", "after.meta_tag" = "after.doc_tag" }}, warn_missing = false }},
+            {TEN}, {PYTHON},
+            {{ type = "jq", program = 'if .after.coupon then .after.offer = .after.coupon else . end' }}""",
+                    in_source="""{ type = "parse_json", field = "after.doc" }, { type = "parse_json", field = "after.meta" },
+                        { type = "jq", program = '.after.letters = (.after.doc.coupon | length)', on_error = "pass" },
+                        { type = "add_fields", fields = { "after.has" = "yes" }, when = { field = "after.doc.coupon", exists = true } },
+                        { type = "add_fields", fields = { "after.gift" = "yes" }, when = { field = "after.doc.gift", exists = true } },
+                        { type = "add_fields", fields = { "after.plain" = "yes" }, when = { field = "after.doc.gift", exists = false } },
+                        { type = "flatten", field = "after" }""")
+        own = {"coupon": "spring", "offer": "spring", "letters": 6, "has": "yes", "gift": None, "plain": "yes"}
+        self.insert_large(doc_tag="x", ten="yes", size="large", **own)
+        self.restart()
+        self.after("UPDATE orders SET n = 1, meta = '{}';", 2, n=1, doc_tag=None, ten=None, size=None, **own)
+        self.after("UPDATE orders SET doc = '{}';", 2, coupon=None, offer=None, has=None)
+
+    def first_value_gives_the_type(self, debezium):
+        self.derive("""{ type = "jq", program = '.after.total = (if .after.n > 0 then .after.n * 10 else null end)' }""", debezium=debezium)
+        self.restart()
+        self.after("UPDATE orders SET n = 1;", 1, total=10)
+        self.assertNotIsInstance(next(iter(self.destination.rows(self.copies()["orders"])))["total"], str)
+        self.after("UPDATE orders SET n = 0;", 1, total=None)
+
+    def test_the_first_value_gives_a_column_its_type(self):
+        self.first_value_gives_the_type(debezium=False)
+
+    def test_the_first_value_gives_a_column_its_type_in_the_envelope_of_debezium(self):
+        self.first_value_gives_the_type(debezium=True)
 
 
 if __name__ == "__main__":

@@ -255,6 +255,7 @@ void Mirror::check_targets(Session& sql) {
 void Mirror::start_transaction(Session& sql) {
   use(sql).marks.rollback();
   sources_.clear();
+  derived_.clear();
   unordered_.clear();
 }
 
@@ -267,7 +268,24 @@ RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& re
   if (change == nullptr) return nullptr;
   note_source(sql, record, *change);
   check_order(record, *change);
+  complete_derived(*change);
   return change;
+}
+
+void Mirror::complete_derived(RowChange& change) {
+  const auto name = change.derived.empty() ? std::nullopt : source_label(change);
+  if (!name) return;
+  const auto [entry, is_first] = derived_.try_emplace(*name);
+  auto& [table, is_saved] = entry->second;
+  if (is_first) table = TrackedTable::decode(tracking_.derived.get(*name).value_or("{}"));
+  const std::size_t count = table.derived.size();
+  // Two steps can take turns to make one column, which must not cost a statement for each row.
+  if (derived_fields_.mark(change, {}) && derived_fields_.learn(change, table.derived) && (!is_saved || table.derived.size() > count)) {
+    table.derived.merge(TrackedTable::decode(tracking_.derived.lock(*name, "{}")).derived);  // those of other workers
+    tracking_.derived.update(*name, table.encode());
+    is_saved = true;
+  }
+  if (!mirror::is_new_untracked_row(change)) derived_fields_.add_nulls(change, table.derived);
 }
 
 void Mirror::check_order(const Record& record, const RowChange& change) {

@@ -68,6 +68,10 @@ class Mirror {
 
  private:
   using Acknowledgements = std::pair<std::int64_t, std::int64_t>;
+  struct DerivedState {
+    TrackedTable table;
+    bool is_saved = false;  // by this transaction
+  };
 
   Tracking& use(Session& sql);
   [[nodiscard]] Acknowledgements acknowledgements() const;
@@ -76,6 +80,8 @@ class Mirror {
   // The caller stores the result, because the row's warnings have become marks.
   [[nodiscard]] SourceRow lock_source(const std::string& name);
   void note_source(Session& sql, const Record& record, const RowChange& change);
+  // Gives the row a null for each derived column whose input is gone.
+  void complete_derived(RowChange& change);
   void check_order(const Record& record, const RowChange& change);
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
@@ -99,9 +105,11 @@ class Mirror {
   rows::Describer describer_;
   MissedStarts missed_starts_{tracking_, settings_};
   TrackedOrderNotes order_notes_{tracking_};
-  std::set<std::string> topics_;              // those that were assigned
-  std::map<std::string, SourceRow> sources_;  // those that this transaction has read
-  std::set<std::string> unordered_;           // the source tables that check_order has marked in this transaction
+  std::set<std::string> topics_;                 // those that were assigned
+  std::map<std::string, SourceRow> sources_;     // those that this transaction has read
+  std::map<std::string, DerivedState> derived_;  // likewise
+  mirror::DerivedFields derived_fields_;
+  std::set<std::string> unordered_;  // the source tables that check_order has marked in this transaction
   Acknowledgements followed_acknowledgements_;
   std::map<std::string, std::string> open_queues_;  // by partition_name
   std::set<std::string> unfinished_writes_;         // by open queue

@@ -66,6 +66,7 @@ struct Tracking {
   SqlNotes tables{*this, ""};                 // each TrackedTable
   SqlNotes partitions{*this, "/partitions"};  // missed starts, and the owners of open transactions
   SqlNotes sources{*this, "/debezium"};       // a SourceRow for each schema.table
+  SqlNotes derived{*this, "/derived"};        // for such a table, a TrackedTable that has only `derived`
   SqlNotes mark_notes{*this, "/marks"};       // the scope ends in the job once that is known
   mirror::Marks marks;
 };

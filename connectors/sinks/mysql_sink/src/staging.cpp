@@ -62,7 +62,7 @@ void Staging::add_derived(const sql::TrackedTable& tracked, const Table& live) {
   const std::string name = sql::staging_table(tracked.target);
   const Table staged(ddl_.catalog(), name);
   std::string clauses;
-  for (const std::string& column : tracked.derived) {
+  for (const auto& [column, inputs] : tracked.derived) {
     const Table::Definition* const wanted = live.definition(column);
     if (wanted != nullptr && !wanted->column.generated && staged.find(column) == nullptr)
       sql::append_item(clauses, "ADD " + define_like(*wanted));

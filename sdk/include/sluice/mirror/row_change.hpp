@@ -25,6 +25,7 @@ struct Field {
   JsonValue value = {};
   std::string_view bytes = {};           // a whole payload or key; used if `value` is missing
   bool is_payload = false;               // the value of `payload_column`
+  bool is_derived = false;               // a transform makes it; see DerivedFields
   const TargetColumn* column = nullptr;  // for the sink's own use
   const values::Value* typed = nullptr;  // the value to store or match, in a column that TableTarget::stored_columns lists
 };
@@ -53,10 +54,9 @@ struct RowChange {
   JsonValue undescribed_event = {};        // the envelope of such an event, if it has no `source_columns`
   const cdc::TableInfo* source = nullptr;  // for an event of Sluice's sources in Debezium's envelope
   std::optional<ChangePosition> position = {};
-  std::uint64_t offset = 0;               // of the event's last record
-  JsonValue unchanged = {};               // the array of the names that a partial change lacks
-  std::string_view unchanged_scope = {};  // the header sluice.unchanged
-  std::string_view skipped_columns = {};  // the header sluice.skipped_columns
+  std::uint64_t offset = 0;       // of the event's last record
+  JsonValue partial_row = {};     // the row of a partial change, with its placeholders
+  std::string_view derived = {};  // the header sluice.derived
 };
 
 // For a key change whose old row may be missing, while the snapshot may have passed the new key already. If the change has the whole

@@ -59,6 +59,10 @@ struct TrackedColumn {
 [[nodiscard]] std::string encode_columns(const std::vector<TrackedColumn>& columns);
 [[nodiscard]] std::vector<TrackedColumn> decode_columns(JsonValue array);
 
+// The columns that transforms have made, each with its inputs as in the header sluice.derived.
+using DerivedInputs = std::map<std::string, std::vector<std::string>, std::less<>>;
+[[nodiscard]] DerivedInputs decode_derived_inputs(JsonValue object);
+
 // The source's cdc::Expression for a generated column, and the target's expression that is taken to give the same values.
 struct ComputedColumn {
   std::string scope = {};  // the source table in which the digest is valid; empty for all
@@ -110,7 +114,7 @@ struct TrackedTable {
   bool is_unchecked = false;      // it was held before the sink could look for such rows
   bool began_with_rows = false;   // it began without a snapshot, in a target that had such rows
 
-  std::set<std::string, std::less<>> derived = {};  // the fields that its rows have had beside `columns`, such as those of a transform
+  DerivedInputs derived = {};  // the fields that its rows have had beside `columns`, such as those of a transform
   // The rows that the sink has surely left in the target, and so the most that it may drop with the table. It is -1 if they are unknown.
   std::int64_t rows_max = -1;
   std::int64_t staged_rows_max = -1;  // the same for the staging table

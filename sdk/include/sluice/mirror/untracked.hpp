@@ -7,10 +7,16 @@
 #include <vector>
 
 #include <sluice/change/failover.hpp>
+#include <sluice/mirror/derived_fields.hpp>
 #include <sluice/mirror/row_change.hpp>
 #include <sluice/sink.hpp>
 
 namespace sluice::mirror {
+
+// A snapshot may meet existing rows.
+[[nodiscard]] inline bool is_new_untracked_row(const RowChange& change) {
+  return change.expect_new && !change.changes_key && !change.is_snapshot_row;
+}
 
 // Each result is valid until the next call of its function. One thread at a time.
 class UntrackedEvents {
@@ -45,6 +51,7 @@ class UntrackedEvents {
   std::string columns_;  // from which signature_ was computed
   std::string signature_;
   std::string names_;
+  DerivedFields derived_;
 };
 
 }  // namespace sluice::mirror

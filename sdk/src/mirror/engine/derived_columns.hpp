@@ -2,9 +2,11 @@
 #pragma once
 
 #include <map>
-#include <string_view>
+#include <set>
+#include <string>
 #include <vector>
 
+#include <sluice/mirror/derived_fields.hpp>
 #include <sluice/mirror/target.hpp>
 
 namespace sluice::mirror {
@@ -15,21 +17,25 @@ class DerivedColumns {
  public:
   explicit DerivedColumns(Target& target) : target_(target) {}
 
-  // Gives the target a column for each new field of the row, and the row a null for each derived column that it lacks. A column whose
-  // input is an unchanged TOAST value keeps its value, and a new row gets the columns' defaults. `described` has the columns of the event's
-  // source.
-  void complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change, bool is_new_row);
+  // Gives the target a column for each new field of the row that has a value, and the row its DerivedFields::add_nulls. A new row gets
+  // the columns' defaults instead. `described` has the source's columns, or is empty for an event without a table header. Returns whether
+  // `table.derived` has learnt something.
+  bool complete(TrackedTable& table, const std::vector<TrackedColumn>& described, RowChange& change, bool is_new_row);
   // Call when the target table may have been created or altered.
-  void forget(const TrackedTable& table) { replaces_rows_.erase(&table); }
+  void forget(const TrackedTable& table) { reviews_.erase(&table); }
 
  private:
-  // Returns Target::replaces_rows. The first call for a table forgets the derived columns that the target lacks or the source has.
-  [[nodiscard]] bool review(TrackedTable& table, const std::vector<TrackedColumn>& described);
-  void note_new_fields(TrackedTable& table);
+  struct Review {
+    bool replaces_rows = false;          // see Target
+    std::set<std::string> untyped = {};  // fields that have only been null, and that the target lacks
+  };
+
+  // The first call for a table forgets the derived columns that the target lacks or the source has.
+  [[nodiscard]] Review& review(TrackedTable& table, const std::vector<TrackedColumn>& described);
 
   Target& target_;
-  std::map<const TrackedTable*, bool> replaces_rows_;
-  std::vector<const Field*> fields_;  // the current row's derived ones
+  std::map<const TrackedTable*, Review> reviews_;
+  DerivedFields fields_;
 };
 
 }  // namespace sluice::mirror

@@ -35,9 +35,8 @@ RowChange* ChangeDecoder::decode(const Record& record, AppliedChanges& applied) 
   change_.changes_key = event->changes_key;
   change_.is_snapshot_row = event->is_snapshot_row;
   change_.is_partial = event->is_partial;
-  change_.unchanged = event->is_partial ? event->envelope["unchanged"] : JsonValue();
-  change_.unchanged_scope = header_or_empty(record, detail::kUnchangedScopeHeader);
-  change_.skipped_columns = header_or_empty(record, detail::kSkippedColumnsHeader);
+  change_.partial_row = event->is_partial ? event->envelope["after"] : JsonValue();
+  change_.derived = header_or_empty(record, detail::kDerivedHeader);
   change_.row_may_be_missing = false;
   change_.source_columns = event->source_columns.empty() ? header_or_empty(record, cdc::kConnectColumnsHeader) : event->source_columns;
   change_.is_debezium = event->source_columns.empty() && !change_.source_columns.empty();

@@ -8,6 +8,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/change/table_schema.hpp>
+#include <sluice/json_writer.hpp>
 
 namespace sluice::mirror {
 namespace {
@@ -115,6 +116,15 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
   return columns;
 }
 
+DerivedInputs decode_derived_inputs(JsonValue object) {
+  DerivedInputs columns;
+  for (const JsonValue column : object) {
+    std::vector<std::string>& inputs = columns[std::string(column.key())];
+    for (const JsonValue input : column) inputs.emplace_back(input.text());
+  }
+  return columns;
+}
+
 void TrackedTable::note_loss(std::string_view reason) {
   if (!incomplete.empty() && recurrences < INT64_MAX) ++recurrences;
   // The end of a reload cures most reasons, so they must not replace one that it does not cure.
@@ -131,12 +141,13 @@ std::string TrackedTable::encode() const {
     if (this->*member) out += fmt::format(R"(,"{}":true)", name);
   }
   if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
-  const auto append_names = [&](std::string_view member, const auto& names) {
-    for (const std::string& name : names) out += (name == *names.begin() ? fmt::format(R"(,"{}":[)", member) : ",") + json_quote(name);
-    if (!names.empty()) out += ']';
-  };
-  append_names("unsent", unsent);
-  append_names("derived", derived);
+  if (!unsent.empty()) JsonWriter(out += R"(,"unsent":)", JsonWriter::Text::kUnchecked).strings(unsent);
+  if (!derived.empty()) {
+    JsonWriter json(out += R"(,"derived_inputs":)", JsonWriter::Text::kUnchecked);
+    json.begin_object();
+    for (const auto& [name, inputs] : derived) json.key(name).strings(inputs);
+    json.end_object();
+  }
   for (const auto& [name, column] : computed) {
     out += name == computed.begin()->first ? R"(,"computed":[)" : ",";
     out += fmt::format(R"({{"name":{},"scope":{},"digest":{},"serial":{},"target":{}}})", json_quote(name), json_quote(column.scope),
@@ -161,7 +172,7 @@ TrackedTable TrackedTable::decode(std::string_view text) {
   table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
   for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
   for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());
-  for (const JsonValue name : root["derived"]) table.derived.emplace(name.text());
+  table.derived = decode_derived_inputs(root["derived_inputs"]);
   table.rows_max = root["rows_max"].as_int64().value_or(-1);
   table.staged_rows_max = root["staged_rows_max"].as_int64().value_or(-1);
   table.counted_commits = root["counted_commits"].as_int64().value_or(0);

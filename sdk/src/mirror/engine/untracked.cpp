@@ -60,9 +60,11 @@ std::string_view UntrackedEvents::signature(const Record& record, const RowChang
     // A format that omits nulls shows only some of the names.
     if (event["after"].kind() != JsonKind::kObject || (!event["before"].is_null() && !event["transaction"].is_null())) return {};
     names_.clear();
-    for (const JsonValue member : event["after"]) names_.append(member.key()).push_back('\0');
+    for (const JsonValue member : event["after"]) {
+      if (!derived_.is_listed(change, member.key())) names_.append(member.key()).push_back('\0');
+    }
     columns = names_;
-    basis = "names";
+    basis = change.derived.empty() ? "names" : "own names";
   }
   if (columns != columns_ || signature_.empty()) {
     columns_ = columns;

@@ -30,6 +30,8 @@ Mark dropped_mark(Copy copy) {
 
 void TableAdapter::start_attempt() {
   followed_.clear();
+  for (const auto& [key, table] : derived_tables_) derived_.forget(table);
+  derived_tables_.clear();
   rows_.start_transaction();
 }
 
@@ -271,12 +273,13 @@ bool TableAdapter::replaces_rows(const TargetName& target) {
 std::vector<std::string> TableAdapter::missing_derived(const TargetName& target, std::vector<std::string> names) {
   if (names.empty() || replaces_rows(target)) return {};
   for (const TrackedColumn& column : derived_columns(target.table)) std::erase(names, column.name);
-  return names;
+  return missing_generated(target, std::move(names));
 }
 
 void TableAdapter::add_derived(const TrackedTable& table, const std::vector<TrackedColumn>& columns) {
   if (replaces_rows(table.target)) return;
   const Layout& layout = work_.layouts.get(table.target.table);
+  if (layout.columns.empty()) return;  // events without a schema
   Wanted wanted{.copy = copy_of(table), .topic = table.topic, .columns = layout.columns};
   std::erase_if(wanted.columns, [](const TrackedColumn& column) { return column.is_derived; });
   if (std::ranges::count(wanted.columns, 0, &TrackedColumn::id) == 0) wanted.source_id = layout.source_id;

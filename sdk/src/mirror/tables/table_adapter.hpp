@@ -7,6 +7,7 @@
 
 #include <sluice/mirror/untracked.hpp>
 
+#include "../engine/derived_columns.hpp"
 #include "../engine/uncommitted_effects.hpp"
 #include "definitions.hpp"
 #include "row_writer.hpp"
@@ -85,6 +86,8 @@ class TableAdapter final : public Target, public UncommittedEffects {
   [[nodiscard]] Copy untracked_copy(const RowChange& change, const cdc::TableInfo* info);
   // Brings the target of an event without a table header up to date.
   [[nodiscard]] const Copy& follow_untracked(const Record& record, const RowChange& change, const cdc::TableInfo* info);
+  // DerivedColumns::complete, with the state of such a table.
+  void complete_untracked(const Copy& copy, RowChange& change);
   void write_untracked(const Copy& copy, RowChange& change);
 
   Workspace& work_;
@@ -95,6 +98,8 @@ class TableAdapter final : public Target, public UncommittedEffects {
   cdc::TableInfoReader infos_;
   const std::function<bool(const std::string&)> reads_topic_;
   std::map<std::string, Followed> followed_;  // in this transaction, by database, schema and table
+  DerivedColumns derived_{*this};
+  std::map<std::string, TrackedTable> derived_tables_;  // those of complete_untracked in this transaction, by their keys in the state
 };
 
 }  // namespace sluice::mirror

@@ -73,7 +73,24 @@ void TableAdapter::apply_untracked(const Record& record, std::string_view topic,
           Marks::incomplete({.source = source, .target = key.substr(prefix.size()), .connector = copy.connector}, kLostInFailover));
     }
   });
-  if (change != nullptr) write_untracked(follow_untracked(record, *change, change->source), *change);
+  if (change == nullptr) return;
+  const Copy& copy = follow_untracked(record, *change, change->source);
+  complete_untracked(copy, *change);
+  write_untracked(copy, *change);
+}
+
+void TableAdapter::complete_untracked(const Copy& copy, RowChange& change) {
+  if (change.derived.empty()) return;
+  const auto [entry, is_first] = derived_tables_.try_emplace("derived/" + cdc::json_quote(copy.target) + copy.source);
+  auto& [key, table] = *entry;
+  if (is_first) {
+    table = TrackedTable::decode(work_.state.get(key).value_or("{}"));
+    table.target.table = copy.target;
+    table.source = copy.source;
+    table.connector = copy.connector;
+    table.topic = work_.origin.full_topic();
+  }
+  if (derived_.complete(table, {}, change, is_new_untracked_row(change))) work_.state.set(key, table.encode());
 }
 
 void TableAdapter::check_not_shared(const Copy& copy) {
@@ -137,6 +154,7 @@ void TableAdapter::apply_retried(const Record& record) {
   }
   if (!definitions_.inspect(copy.target)) static_cast<void>(follow_untracked(record, *change, info));
   if (!is_last) work_.mark_at_once(Marks::incomplete(copy, "a retried dead letter may have replaced a newer change"));
+  complete_untracked(copy, *change);
   write_untracked(copy, *change);
 }
 

@@ -49,28 +49,22 @@ TEST(UnchangedColumns, SimilarValuesAreOrdinary) {
         {{"{`t`:[95,95]}", "{`t`:`***`}"}, {"{`t`:[" + toasted() + ",`x`]}", "{`t`:`***`}"}, {"{`t`:[]}", "{`t`:`***`}"}});
 }
 
-TEST(UnchangedColumns, AHeaderTellsAMirrorWhichMissingFieldsMayBeUnchanged) {
-  const auto scope_after = [](const std::string& steps, const std::string& event) {
-    const std::string payload = json(event);
-    Headers headers;
-    EXPECT_TRUE(headers.add("sluice.table", as_bytes(std::string_view("{}"))).has_value());
-    RecordView record;
-    record.headers = headers.view();
-    record.payload = as_bytes(payload);
-    std::string scope = "no output";
-    chain_of(steps)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) {
-      for (const Output& output : result.outputs) scope = as_text(output.record.headers.find("sluice.unchanged").value_or(Bytes()));
-    });
-    return scope;
+TEST(UnchangedColumns, AHeaderGivesAMirrorTheInputsOfNewColumns) {
+  const auto header_after = [](const std::string& steps, const std::string& event, const std::string& table_header = "sluice.table") {
+    const std::string shown = run_one(steps, event, {.headers = {{table_header, "{}"}}});
+    const std::size_t start = shown.find("sluice.derived:");
+    return start == std::string::npos ? "" : shown.substr(shown.find(':', start) + 1);
   };
   const std::string event = update_of("`t`:" + toasted(), "`t`");
+  const std::string copy = "{`type`:`add_fields`,`copy`:{`after.n`:`after.t.x`}}";
   const std::string flatten = "{`type`:`flatten`,`field`:`after`}";
-  EXPECT_EQ(scope_after("{`type`:`add_fields`,`copy`:{`after.n`:`after.t.x`}}", event), "");
-  EXPECT_EQ(scope_after(flatten, event), "parts");
-  EXPECT_EQ(scope_after(flatten, update_of("`t`:1")), "");
-  EXPECT_EQ(scope_after(flatten + ",{`type`:`rename_fields`,`fields`:{`after.t_x`:`after.x`}}", event), "any");
-  EXPECT_EQ(scope_after(jq("if .unchanged then . else .after.n = .after.t end"), event), "any");
-  EXPECT_EQ(scope_after(jq(".after.n = (.after.t | length)", "`timeout`:`1m`,`on_error`:`pass`"), event), "any");
+  EXPECT_EQ(header_after(copy, event), "");
+  EXPECT_EQ(header_after(copy, "{`source`:{}," + event.substr(1), "sluice.capture"), "{`columns`:{`n`:[]}}");
+  EXPECT_EQ(header_after(flatten, event), "{`withheld`:[`t`]}");
+  EXPECT_EQ(header_after(flatten, update_of("`t`:1")), "");
+  EXPECT_EQ(header_after(flatten + ",{`type`:`rename_fields`,`fields`:{`after.t_x`:`after.x`,`after.u_x`:`after.y`}}",
+                         update_of("`t`:{`x`:1},`u`:{`x`:1}")),
+            "{`columns`:{`x`:[`after.t`],`y`:[`after.u`]}}");
 }
 
 TEST(UnchangedColumns, TheListFollowsTheColumns) {
