@@ -97,7 +97,7 @@ def main(description: str | None, load: Load, default_records: int) -> None:
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     repeats = max(1, options.records // len(load.expected["Sluice"]))
-    receivers = {"Sluice": functools.partial(sluice_receiver, options.build, load)}
+    receivers: dict[str, Receiver] = {"Sluice": functools.partial(sluice_receiver, options.build, load)}
     if program := shutil.which("fluent-bit"):
         receivers["Fluent Bit"] = functools.partial(fluent_bit_receiver, program, load)
 
