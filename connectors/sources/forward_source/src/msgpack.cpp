@@ -35,6 +35,40 @@ Layout layout_of(unsigned first) {
   return {Kind::kSigned, 0, std::uint64_t{first} - 0x100};
 }
 
+[[gnu::noinline]] bool read_any_token(std::string_view& input, Token& token) {
+  const Layout layout = layout_of(static_cast<unsigned char>(input.front()));
+  const bool is_extension = layout.kind == Kind::kExtension;
+  std::size_t size = 1 + layout.number_bytes + (is_extension ? 1 : 0);
+  if (input.size() < size) return false;
+  token = {.kind = layout.kind, .number = layout.number | big_endian(input.substr(1, layout.number_bytes))};
+  if (layout.kind == Kind::kSigned && layout.number_bytes > 0) {
+    const std::uint64_t sign = std::uint64_t{1} << (8 * layout.number_bytes - 1);
+    token.number = (token.number ^ sign) - sign;
+  }
+  if (is_extension) token.extension = static_cast<std::int8_t>(input[size - 1]);
+  if (is_extension || layout.kind == Kind::kBytes) {
+    if (input.size() - size < token.number) return false;
+    token.bytes = input.substr(size, token.number);
+    size += token.bytes.size();
+  }
+  input.remove_prefix(size);
+  return true;
+}
+
+// Returns false if the token is incomplete. Most tokens are short strings, whose path is small enough to be inlined.
+inline bool read_token(std::string_view& input, Token& token) {
+  if (input.empty()) return false;
+  const std::size_t size = static_cast<unsigned char>(input.front()) ^ 0xa0U;
+  if (size >= 32 || size >= input.size()) return read_any_token(input, token);
+  token = {.kind = Kind::kBytes, .number = size, .bytes = input.substr(1, size)};
+  input.remove_prefix(1 + size);
+  return true;
+}
+
+[[noreturn]] void throw_incomplete() {
+  throw ValueError("a MessagePack value is incomplete");
+}
+
 }  // namespace
 
 std::uint64_t big_endian(std::string_view bytes) {
@@ -44,30 +78,15 @@ std::uint64_t big_endian(std::string_view bytes) {
 }
 
 std::optional<Token> try_token(std::string_view& input) {
-  if (input.empty()) return std::nullopt;
-  const Layout layout = layout_of(static_cast<unsigned char>(input.front()));
-  const bool is_extension = layout.kind == Kind::kExtension;
-  std::size_t size = 1 + layout.number_bytes + (is_extension ? 1 : 0);
-  if (input.size() < size) return std::nullopt;
-  Token token{.kind = layout.kind, .number = layout.number | big_endian(input.substr(1, layout.number_bytes))};
-  if (layout.kind == Kind::kSigned && layout.number_bytes > 0) {
-    const std::uint64_t sign = std::uint64_t{1} << (8 * layout.number_bytes - 1);
-    token.number = (token.number ^ sign) - sign;
-  }
-  if (is_extension) token.extension = static_cast<std::int8_t>(input[size - 1]);
-  if (is_extension || layout.kind == Kind::kBytes) {
-    if (input.size() - size < token.number) return std::nullopt;
-    token.bytes = input.substr(size, token.number);
-    size += token.bytes.size();
-  }
-  input.remove_prefix(size);
+  std::optional<Token> token(std::in_place);
+  if (!read_token(input, *token)) token.reset();
   return token;
 }
 
 Token take_token(std::string_view& input) {
-  const std::optional<Token> token = try_token(input);
-  if (!token) throw ValueError("a MessagePack value is incomplete");
-  return *token;
+  Token token;
+  if (!read_token(input, token)) throw_incomplete();
+  return token;
 }
 
 std::string_view take_value(std::string_view& input) {
