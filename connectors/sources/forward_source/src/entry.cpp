@@ -6,6 +6,7 @@
 #include <bit>
 #include <charconv>
 #include <cmath>
+#include <cstring>
 
 #include <sluice/base64.hpp>
 #include <sluice/json_writer.hpp>
@@ -76,17 +77,53 @@ void write_float(Float value, JsonWriter& json) {
   if (std::all_of(digits.data(), end, [](char c) { return c == '-' || (c >= '0' && c <= '9'); })) out += ".0";
 }
 
+bool is_too_deep(std::size_t depth) {
+  return depth + 2 > kJsonNestingMax;
+}
+
 bool needs_base64(const Token& token) {
   return token.kind == Kind::kBytes ? !is_utf8(token.bytes) : token.kind == Kind::kExtension && !extension_time(token);
 }
+
+// The JSON of a token that is short ASCII text without escapes, as most keys and values are. It tests and copies a window of fixed size,
+// which takes a few vector instructions.
+class PlainText {
+ public:
+  // `following` is the input after `token`.
+  PlainText(const Token& token, std::string_view following) {
+    if (token.kind != Kind::kBytes || token.bytes.size() > kWindow || token.bytes.size() + following.size() < kWindow) return;
+    const char* const window = token.bytes.data();
+    const auto size = static_cast<std::uint8_t>(token.bytes.size());
+    std::uint8_t first_special = kWindow;
+    for (std::size_t i = 0; i < kWindow; ++i) {
+      const bool is_special = static_cast<signed char>(window[i]) < ' ' || window[i] == '"' || window[i] == '\\';
+      first_special = std::min(first_special, is_special ? static_cast<std::uint8_t>(i) : kWindow);
+    }
+    if (first_special < size) return;
+    quoted_[0] = '"';
+    std::memcpy(&quoted_[1], window, kWindow);
+    quoted_[size + 1] = '"';
+    size_ = size + 2;
+  }
+
+  explicit operator bool() const { return size_ > 0; }
+  [[nodiscard]] std::string_view quoted() const { return {quoted_.data(), size_}; }
+
+ private:
+  static constexpr std::uint8_t kWindow = 32;
+
+  std::array<char, kWindow + 2> quoted_{};
+  std::size_t size_ = 0;
+};
 
 void write_value(const Token& token, std::string_view& input, JsonWriter& json, std::size_t depth);
 
 void write_member(std::string_view& input, JsonWriter& json, std::size_t depth) {
   const Token key = take_token(input);
+  const PlainText plain_key(key, input);
   std::string_view name = key.bytes;
   std::string spelled;
-  if (key.kind == Kind::kArray || key.kind == Kind::kMap || key.kind == Kind::kExtension || needs_base64(key))
+  if (key.kind == Kind::kArray || key.kind == Kind::kMap || key.kind == Kind::kExtension || (!plain_key && needs_base64(key)))
     throw ValueError("a key is neither UTF-8 text nor a number");
   if (key.kind != Kind::kBytes) {
     JsonWriter scalar(spelled);
@@ -94,11 +131,14 @@ void write_member(std::string_view& input, JsonWriter& json, std::size_t depth) 
     name = spelled;
   }
   const Token value = take_token(input);
-  if (needs_base64(value)) {
+  const PlainText plain_value(value, input);
+  if (!plain_value && needs_base64(value)) {
     json.key(std::string(name) + "_base64").string(base64_encode(value.bytes));
-  } else {
-    write_value(value, input, json.key(name), depth);
+    return;
   }
+  plain_key ? json.raw_key(plain_key.quoted()) : json.key(name);
+  if (!plain_value || is_too_deep(depth)) return write_value(value, input, json, depth);
+  json.raw(plain_value.quoted());
 }
 
 void write_array(std::uint64_t count, std::string_view& input, JsonWriter& json, std::size_t depth) {
@@ -116,7 +156,7 @@ void write_array(std::uint64_t count, std::string_view& input, JsonWriter& json,
 
 // `token` does not need Base64. Its content follows in `input`.
 void write_value(const Token& token, std::string_view& input, JsonWriter& json, std::size_t depth) {
-  if (depth + 2 > kJsonNestingMax) throw ValueError("the record is nested too deeply");
+  if (is_too_deep(depth)) throw ValueError("the record is nested too deeply");
   switch (token.kind) {
     case Kind::kNil:
       json.null();
