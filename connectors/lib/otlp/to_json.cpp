@@ -6,6 +6,7 @@
 #include <bit>
 #include <charconv>
 #include <cmath>
+#include <optional>
 
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
@@ -100,14 +101,33 @@ void write_otlp_message(const MessageView& message, unsigned depth, JsonWriter& 
 
 void write_any_value(std::string_view bytes, unsigned depth, JsonWriter& json);
 
+// If the first field of `input` is bytes with this number, removes it and returns them. This spares the usual shapes a MessageView.
+std::optional<std::string_view> take_leading(std::uint32_t number, std::string_view& input) {
+  if (!input.starts_with(static_cast<char>((number << 3U) | static_cast<unsigned>(WireType::kBytes)))) return std::nullopt;
+  return read_field(input).bytes;
+}
+
+// The text of an AnyValue that has nothing else.
+std::optional<std::string_view> sole_text(std::string_view any_value) {
+  const std::optional<std::string_view> text = take_leading(kStringValue, any_value);
+  return any_value.empty() ? text : std::nullopt;
+}
+
+void write_pair(std::string_view key, std::string_view any_value, unsigned depth, JsonWriter& json) {
+  is_utf8(key) ? json.key(key) : json.key(as_valid_utf8(key));
+  write_any_value(any_value, depth, json);
+}
+
 void write_map(const MessageView& owner, const Field& pairs, unsigned depth, JsonWriter& json) {
   json.begin_object();
   owner.each(pairs, [&](const WireField& encoded) {
+    std::string_view rest = encoded.bytes;
+    const std::optional<std::string_view> key = take_leading(kKeyValue.fields[0].number, rest);
+    const std::optional<std::string_view> value = take_leading(kKeyValue.fields[1].number, rest);
+    if (rest.empty()) return write_pair(key.value_or(""), value.value_or(""), depth, json);
     const MessageView pair(kKeyValue, encoded.bytes);
     std::string buffer;
-    const std::string_view key = pair.single(kKeyValue.fields[0], buffer).bytes;
-    is_utf8(key) ? json.key(key) : json.key(as_valid_utf8(key));
-    write_any_value(pair.single(kKeyValue.fields[1], buffer).bytes, depth, json);
+    write_pair(pair.single(kKeyValue.fields[0], buffer).bytes, pair.single(kKeyValue.fields[1], buffer).bytes, depth, json);
   });
   json.end_object();
 }
@@ -128,6 +148,7 @@ void write_collection(const MessageView& collection, unsigned depth, JsonWriter&
 }
 
 void write_any_value(std::string_view bytes, unsigned depth, JsonWriter& json) {
+  if (const auto text = sole_text(bytes); text && depth <= kValueDepthMax) return write_text(*text, json);
   const MessageView any(kAnyValue, bytes);
   if (!any.unknown().empty() || depth > kValueDepthMax) {
     json.begin_object().key(kProtobufTag).string(base64_encode(bytes)).end_object();
@@ -148,6 +169,7 @@ void write_any_value(std::string_view bytes, unsigned depth, JsonWriter& json) {
 }
 
 void write_body(const Field& field, std::string_view bytes, JsonWriter& json) {
+  if (const auto text = sole_text(bytes)) return write_text(*text, json.key(kMessageMember));
   const MessageView any(kAnyValue, bytes);
   const Field& text = kAnyValue.fields.front();
   if (!any.has(text) || !any.unknown().empty()) return write_any_value(bytes, 0, json.key(field.event_name()));

@@ -13,7 +13,7 @@ std::string_view take_bytes(std::string_view& input, std::uint64_t count) {
   return taken;
 }
 
-std::uint64_t read_long_varint(std::string_view& input) {
+[[gnu::noinline]] std::uint64_t read_long_varint(std::string_view& input) {
   std::uint64_t value = 0;
   for (unsigned shift = 0; shift < 64; shift += 7) {
     const std::uint64_t byte = static_cast<unsigned char>(take_bytes(input, 1).front());
