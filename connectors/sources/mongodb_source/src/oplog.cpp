@@ -9,6 +9,7 @@ namespace {
 
 constexpr std::int64_t kClusterSecond = std::int64_t{1} << 32U;
 constexpr std::int32_t kScanEvents = 1000;
+constexpr std::int32_t kProbeEvents = 100;
 constexpr Duration kScanWait{1};
 constexpr Duration kCheckWait{20};
 constexpr Duration kCountSlack{3000};
@@ -22,6 +23,19 @@ Bson wall_time_stage() {
   return Bson(BCON_NEW("$project", "{", "wallTime", BCON_BOOL(true), "}"));
 }
 
+// No entry has a count of 2^31 or more within its second. The server cannot seek to such a time, and would read the oplog from its start.
+std::int64_t seekable(std::int64_t time) {
+  const std::int64_t count = time % kClusterSecond;
+  return count < kClusterSecond / 2 ? time : time - count + kClusterSecond;
+}
+
+// Where to continue within a second after an event. A cluster time counts the entries of its second, which bounds a sensible leap. A scan
+// without events reads the oplog to its end, so short distances are read in order.
+std::int64_t time_after(std::int64_t event, std::int64_t high) {
+  const std::int64_t leap = std::min(event % kClusterSecond, (high - event) / 2);
+  return event + (leap < kScanEvents / 2 ? 1 : leap);
+}
+
 }  // namespace
 
 void Landmark::advance(const BsonValue& event, bool trusts_wall_time) {
@@ -33,7 +47,7 @@ void Landmark::advance(const BsonValue& event, bool trusts_wall_time) {
 
 Bson Oplog::request(std::int64_t from, Bson stage, std::int32_t first_batch) const {
   const Bson options;
-  append_cluster_time(options, "startAtOperationTime", from);
+  append_cluster_time(options, "startAtOperationTime", seekable(from));
   // A shard that loses a chunk's arrival loses its documents.
   if (!shard_.empty()) bson_append_bool(options.get(), "showMigrationEvents", -1, true);
   std::vector<Bson> stages;
@@ -124,9 +138,9 @@ std::optional<std::int64_t> Oplog::find_loss(const Landmark& landmark, std::int6
   return std::nullopt;
 }
 
-Oplog::Scan Oplog::scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& landmark) {
+Oplog::Scan Oplog::scan(std::int64_t from, std::int64_t until, std::int32_t events_max, std::uint64_t deadline_ns, Landmark& landmark) {
   // A replica set takes a time limit only for the first batch. A router's later batches end with their wait.
-  Bson limited = request(from, wall_time_stage(), kScanEvents);
+  Bson limited = request(from, wall_time_stage(), events_max);
   const std::uint64_t left_ns = deadline_ns - std::min(deadline_ns, context_.monotonic_ns());
   bson_append_int64(limited.get(), "maxTimeMS", -1, static_cast<std::int64_t>(left_ns / kMillisecondNs) + 1);
   // This makes an idle shard advance its oplog. The stream would otherwise wait for the shard's next periodic write.
@@ -135,8 +149,8 @@ Oplog::Scan Oplog::scan(std::int64_t from, std::int64_t until, std::uint64_t dea
     Cursor stream(session_, database(), std::move(limited));
     bool is_complete = false;
     std::int64_t count = 0;
-    while (stream.is_unread() || (!is_complete && count < kScanEvents && !stream.has_ended() && context_.monotonic_ns() < deadline_ns)) {
-      const std::vector<BsonValue> events = stream.next(kScanWait, kScanEvents);
+    while (stream.is_unread() || (!is_complete && count < events_max && !stream.has_ended() && context_.monotonic_ns() < deadline_ns)) {
+      const std::vector<BsonValue> events = stream.next(kScanWait, events_max);
       count += std::ssize(events);
       if (!events.empty()) landmark.advance(events.back());
       is_complete = time_of_token(stream.resume_token()) >= until;
@@ -158,12 +172,13 @@ Landmark Oplog::search(Landmark landmark, std::int64_t covered, std::int64_t now
   std::int64_t high = now + 1;                          // no event has this time or a later one
   bool bisects = false;
   for (std::int64_t stride = 0; high - low > 1 && context_.monotonic_ns() < deadline_ns;) {
-    // A scan without events reads the oplog to its end, so the second after a found event is read in order.
-    const std::int64_t middle = low == landmark.time && high - low <= kClusterSecond ? low + 1 : std::midpoint(low, high);
+    const std::int64_t middle = low == landmark.time && high - low <= kClusterSecond ? time_after(low, high) : std::midpoint(low, high);
     // A router's stream that starts at `now` would have reached it before reading anything.
     const std::int64_t from = std::min(now - 1, bisects ? middle : std::max(now - 1 - stride, low + 1));
     stride = std::max(kClusterSecond, stride + std::min(stride, now - stride));
-    const Scan result = scan(from, now, deadline_ns, landmark);
+    // A probe need only tell whether there are events.
+    const bool is_probe = from < now - 1 && (from > low + 1 || high - low > kClusterSecond);
+    const Scan result = scan(from, now, is_probe ? kProbeEvents : kScanEvents, deadline_ns, landmark);
     if (result == Scan::kComplete && landmark.time >= from) return landmark;
     if (result == Scan::kComplete) {
       high = from;

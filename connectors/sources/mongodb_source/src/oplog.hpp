@@ -59,7 +59,7 @@ class Oplog {
   [[nodiscard]] bool has_event(const Landmark& landmark);
   [[nodiscard]] bool has_span(const Landmark::Span& span, std::int64_t position);
   // Reads one batch of the events between two times, and moves `landmark` to its end.
-  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::uint64_t deadline_ns, Landmark& landmark);
+  [[nodiscard]] Scan scan(std::int64_t from, std::int64_t until, std::int32_t events_max, std::uint64_t deadline_ns, Landmark& landmark);
   // Counts the entries from a cluster time to the oplog's end, unless the server cannot tell within `limit`.
   [[nodiscard]] std::optional<std::int64_t> count_entries(std::int64_t from, Duration limit);
   // Counts the entries between two cluster times, or those of a later part.
