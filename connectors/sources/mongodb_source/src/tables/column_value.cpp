@@ -17,6 +17,20 @@ namespace sluice::mongodb_source {
 
 using values::Fit;
 
+namespace {
+
+// Whether a number's text has the scale of a decimal column and fits it, so that decoding would return the same text.
+bool is_spelled_for(std::string_view text, const values::Storage& decimal) {
+  if (text.starts_with("-0")) return false;  // zero loses its sign
+  if (text.starts_with('-')) text.remove_prefix(1);
+  const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
+  const std::int64_t whole = std::ssize(text) - decimal.scale - 1;
+  return decimal.scale > 0 && whole > 0 && whole <= decimal.precision - decimal.scale && text[static_cast<std::size_t>(whole)] == '.' &&
+         std::ranges::count_if(text, is_digit) == std::ssize(text) - 1;
+}
+
+}  // namespace
+
 Fit ColumnValue::convert(const BsonValue& value, std::string_view plain, std::string_view& text) {
   text_.clear();
   const bool is_own_text = storage_.kind == TypeKind::kString && !is_id_ && value.raw().value_type == BSON_TYPE_UTF8;
@@ -76,7 +90,7 @@ Fit ColumnValue::write_number(const bson_value_t& value, std::string_view plain)
   if (!is_integer && type != BSON_TYPE_DOUBLE && type != BSON_TYPE_DECIMAL128) return Fit::kReplaced;
   spell(value, plain);
   if ((kind == TypeKind::kInt64 && is_integer) || (kind == TypeKind::kInt32 && type == BSON_TYPE_INT32) ||
-      (kind == TypeKind::kDouble && type == BSON_TYPE_DOUBLE))
+      (kind == TypeKind::kDouble && type == BSON_TYPE_DOUBLE) || (kind == TypeKind::kDecimal && is_spelled_for(text_, storage_)))
     return Fit::kExact;
   const Fit fit = values::decode_scalar(text_, storage_, number_);
   if (fit == Fit::kReplaced) return fit;

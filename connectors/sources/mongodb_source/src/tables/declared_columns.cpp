@@ -4,14 +4,26 @@
 #include <algorithm>
 
 namespace sluice::mongodb_source {
+namespace {
+
+// Field names are short, so this is cheaper than std::hash or a comparison.
+std::uint64_t hash_of_field(std::string_view name) {
+  std::uint64_t hash = 0;
+  for (const unsigned char c : name) hash = (hash * 257) + c;
+  return hash;
+}
+
+}  // namespace
 
 DeclaredColumns::DeclaredColumns(std::vector<ColumnDeclaration> declarations, JsonFormat format)
     : declarations_(std::move(declarations)), format_(format) {
   for (const ColumnDeclaration& column : declarations_) {
     Field* field = &root_;
     for (const std::string& name : column.path) {
-      const auto place = field->place_of(name);
-      field = &*(place != field->members.end() && place->name == name ? place : field->members.emplace(place, *this, name));
+      std::vector<Field>& members = field->members;
+      field = field->member(name);
+      if (field == nullptr)
+        field = &*members.emplace(std::ranges::lower_bound(members, hash_of_field(name), {}, &Field::hash), *this, name);
     }
     field->columns.push_back(values_.size());
     values_.emplace_back(column, format);
@@ -25,24 +37,25 @@ std::span<const DeclaredColumns::Misfit> DeclaredColumns::fill(const BsonValue& 
   return misfits_;
 }
 
-std::vector<DeclaredColumns::Field>::iterator DeclaredColumns::Field::place_of(std::string_view wanted) {
-  return std::ranges::partition_point(members, [wanted](const Field& each) {
-    return each.name.size() != wanted.size() ? each.name.size() < wanted.size() : each.name < wanted;
-  });
-}
+DeclaredColumns::Field::Field(DeclaredColumns& of, std::string_view field_name)
+    : owner(&of), name(field_name), hash(hash_of_field(field_name)) {}
 
-ValueObserver* DeclaredColumns::Field::member(std::string_view wanted) {
-  const auto place = place_of(wanted);
-  return place != members.end() && place->name == wanted ? &*place : nullptr;
+DeclaredColumns::Field* DeclaredColumns::Field::member(std::string_view wanted) {
+  const std::uint64_t wanted_hash = hash_of_field(wanted);
+  for (auto at = std::ranges::lower_bound(members, wanted_hash, {}, &Field::hash); at != members.end() && at->hash == wanted_hash; ++at) {
+    if (at->name == wanted) return &*at;
+  }
+  return nullptr;
 }
 
 void DeclaredColumns::Field::observe(const BsonValue& value, std::string_view plain) {
   const bson_type_t type = value.raw().value_type;
   if (type == BSON_TYPE_NULL || type == BSON_TYPE_UNDEFINED) return;
   for (const std::size_t column : columns) {
-    std::string_view text;
-    const values::Fit fit = owner->values_[column].convert(value, plain, text);
-    owner->cells_[column] = fit == values::Fit::kReplaced ? cdc::Cell() : cdc::Cell{.kind = cdc::Cell::Kind::kText, .text = text};
+    cdc::Cell& cell = owner->cells_[column];
+    const values::Fit fit = owner->values_[column].convert(value, plain, cell.text);
+    cell.kind = cdc::Cell::Kind::kText;
+    if (fit == values::Fit::kReplaced) cell = {};
     if (fit != values::Fit::kExact) owner->misfits_.push_back({column, fit});
   }
   if (type != BSON_TYPE_ARRAY) return;

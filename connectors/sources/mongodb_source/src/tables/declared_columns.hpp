@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <vector>
@@ -31,18 +32,17 @@ class DeclaredColumns {
  private:
   // A node in the tree of paths.
   struct Field final : ValueObserver {
-    Field(DeclaredColumns& of, std::string_view field_name) : owner(&of), name(field_name) {}
+    Field(DeclaredColumns& of, std::string_view field_name);
 
     void observe(const BsonValue& value, std::string_view plain) override;
-    [[nodiscard]] ValueObserver* member(std::string_view wanted) override;
-    // The place of a name in `members`.
-    [[nodiscard]] std::vector<Field>::iterator place_of(std::string_view wanted);
+    [[nodiscard]] Field* member(std::string_view wanted) override;
     void add_misfits() const;
 
     DeclaredColumns* owner;
     std::string name;
+    std::uint64_t hash;                // of the name
     std::vector<std::size_t> columns;  // those whose path ends here
-    std::vector<Field> members;        // sorted by the length of their names, and then by name
+    std::vector<Field> members;        // sorted by hash
   };
 
   std::vector<ColumnDeclaration> declarations_;
