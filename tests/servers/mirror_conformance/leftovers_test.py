@@ -62,6 +62,7 @@ class Leftovers(unittest.TestCase):
         directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-leftovers-")))
         self.database = f"shop_{secrets.token_hex(4)}"
         self.source.create(self.database)
+        self.addCleanup(self.source.drop, self.database)  # PostgreSQL has ten replication slots
         (directory / "copy").mkdir()
         adapter = importlib.import_module(f"tests.servers.mirror_conformance.{ADAPTER}").Adapter
         self.destination = adapter(f"copy_{secrets.token_hex(4)}", directory / "copy")
