@@ -30,6 +30,8 @@ Result<void> PatternWatch::start() {
     status.conditions.clear();
     if (!matched_.empty() || !std::ranges::all_of(streams, is_pattern)) return;
     for (const config::StreamConfig& stream : streams) {
+      // A job's sink that takes every topic of its source is only waiting for the first one.
+      if (!session_.config().loaded.job.empty() && (stream.name.topic == "*" || stream.name.topic == "*.*")) continue;
       const std::string pattern = stream.name.stream == config::kRegexStream ? stream.name.topic : client::to_string(stream.name);
       status.conditions.push_back({"pipeline.no_matching_topic", pattern, plugin::Severity::kWarning, pattern + " matches no topic",
                                    "The sink starts when a matching topic is created. `sluice topic list` shows the topics.",

@@ -99,7 +99,7 @@ class Unique(Shop):
                 self.daemon.command("connector", "snapshot", "mongodb", "users")
             for _ in range(chance.randrange(50, 300)):
                 change()
-            wait_for(lambda: self.daemon.status("mongodb_sink")["tables"] and "pipeline.no_matching_topic" not in self.problems("mongodb"), "the first record")
+            wait_for(lambda: self.daemon.status("mongodb_sink")["tables"], "the first record")
             self.assertEqual(self.problems("mongodb"), [])
             self.daemon.kill()
             for _ in range(100):

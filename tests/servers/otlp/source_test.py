@@ -18,7 +18,7 @@ from opentelemetry.exporter.otlp.proto.http import Compression
 from opentelemetry.trace import StatusCode as SpanStatus
 
 from tests.servers.otlp.application import Application
-from tests.servers.otlp.fixture import JSON, PROTOBUF, PROTOCOLS, SOURCE, OtlpCase
+from tests.servers.otlp.fixture import JSON, PROTOBUF, PROTOCOLS, SINK, SOURCE, OtlpCase
 from tests.servers.otlp.messages import SIGNALS, log_request, to_json
 from tests.support.certificates import Certificates
 from tests.support.command_line import main
@@ -163,6 +163,12 @@ class Protocol(OtlpCase):
             probe.sendall(b"HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\n")
             self.assertEqual(probe.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 405")
         self.assertEqual((refused.exception.code(), self.conditions()), (StatusCode.UNIMPLEMENTED, []))
+
+    def test_a_sink_that_starts_before_its_source_has_no_warning(self):
+        self.daemon.deploy("otel", "edition = 4\n" + self.source(enabled=False) + self.tables())
+        self.daemon.start()
+        wait_for(lambda: self.daemon.status(SINK)["state"] == "running", "the sink to run")
+        self.assertEqual(self.conditions(SINK), [])
 
     def test_a_paused_source_makes_senders_retry(self):
         self.start(self.source(), self.tables())
