@@ -14,7 +14,9 @@ class NulSession final : public Session {
     for (const char byte : bytes) {
       if (byte == '\0') {
         out.push_back({.bytes = std::exchange(message_, {}), .acknowledgement = "+"});
-      } else if ((message_ += byte).size() > 65'536) {
+      } else if (message_.size() < 65'536) {
+        message_ += byte;
+      } else {
         throw ProtocolError("a message is longer than 64 KiB");
       }
     }

@@ -12,6 +12,7 @@ namespace sluice::transform {
   const Value* const wrapped = value.find("schema") != nullptr ? value.find("payload") : nullptr;
   return wrapped != nullptr ? *wrapped : value;
 }
+const Value& without_connect_wrapper(Value&& value) = delete;
 
 // $timestamp, without loading the metadata.
 [[nodiscard]] inline std::int64_t record_time_us(const Event& event) {
