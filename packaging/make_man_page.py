@@ -103,7 +103,7 @@ def page(program: str, version: str) -> Iterator[str]:
 
 def main() -> None:
     program, version, output = sys.argv[1:]
-    Path(output).write_bytes(gzip.compress(("\n".join(page(program, version)) + "\n").encode(), mtime=0))
+    Path(output).write_bytes(gzip.compress(("\n".join(page(program, version)) + "\n").encode(), compresslevel=9, mtime=0))
 
 
 if __name__ == "__main__":
